@@ -13,8 +13,9 @@ import type { Installation } from './main/installed/environment.ts';
 import { lossyLines, resultOutput } from './main/outputs.ts';
 import { defaultOwner } from './main/owner.ts';
 import { promptUser } from './main/prompt-user.ts';
-import type { ProviderDeps } from './main/provider-needs.ts';
 import { buildConnector, buildProvider } from './main/providers.ts';
+import type { Masters } from './providers/remote/ssh/log-in.ts';
+import type { SharedLogins } from './providers/remote/ssh/shared-logins.ts';
 
 /** Test-only settings: shorter timings, and failpoints at which the process kills itself. */
 export interface Overrides {
@@ -64,7 +65,18 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
     failpoint,
     log,
   };
-  let masters: ProviderDeps['masters'];
+  let logins: Promise<SharedLogins> | undefined;
+  // On a manager, the provider chooses among keys and routes of its own.
+  const masters: Masters | undefined = installation
+    ? undefined
+    : {
+        async masterOf(target, isFirstContact) {
+          logins ??= import('./providers/remote/ssh/shared-logins.ts').then(({ createSharedLogins }) =>
+            createSharedLogins(systemClock),
+          );
+          return (await logins).masterOf(target, isFirstContact);
+        },
+      };
   const context: CliContext = {
     stdout,
     stderr: { write: log, isTTY: process.stderr.isTTY === true, columns: () => process.stderr.columns },
@@ -95,7 +107,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
       return { ...provider, close: () => provider.close().finally(() => ignoreState(paths)) };
     },
     connector: (kind, owner, { state, specs, table: stateTable }) =>
-      buildConnector(kind, { ...deps, owner, state, stateTable, specs }),
+      buildConnector(kind, { ...deps, owner, state, stateTable, specs, masters }),
     async servers(document) {
       const [{ createServers }, { sshOf }] = await Promise.all([
         import('./providers/hosts/servers.ts'),
@@ -109,12 +121,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
       );
     },
     resolveHost: async (...args) => (await import('./base/resolve-host.ts')).resolveHost(...args),
-    async shareLogins() {
-      const { createSharedLogins } = await import('./providers/remote/ssh/shared-logins.ts');
-      const shared = createSharedLogins(systemClock);
-      masters = shared;
-      return shared;
-    },
+    logOut: async () => (await logins)?.logOut(),
     async runController(options, signal, onPage) {
       outputIsResult = false;
       const lease = { ...LEASE_TIMES, ...overrides.lease };
@@ -177,7 +184,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
   };
   const run =
     argv[0] === 'exec' ? (await import('./cli/run-exec.ts')).runExec : (await import('./cli/run-cli.ts')).runCli;
-  const exitCode = await run(argv, context);
+  const exitCode = await run(argv, context).finally(async () => (await logins)?.close());
   const writeError = await stdout.settle();
   if (writeError === null || !outputIsResult) return exitCode;
   log(`The result could not be written in full: ${writeError}\n`);

@@ -12,7 +12,7 @@ import type { DoctorDeps } from '../operations/doctor/deps.ts';
 import type { AwsAccount } from '../providers/aws-account.ts';
 import type { NodeConnector } from '../providers/provider.ts';
 import type { ClusterDocument } from '../providers/refs.ts';
-import type { LoginSharing, Servers } from '../providers/servers.ts';
+import type { Servers } from '../providers/servers.ts';
 import type { Output } from '../report/output.ts';
 
 /** The external dependencies of commands, provided by the composition root. */
@@ -34,8 +34,8 @@ export interface CliContext extends DoctorDeps {
   servers(document: ClusterDocument): Promise<Servers>;
   /** If omitted, no name is looked up. */
   readonly resolveHost?: ResolveHost;
-  /** Applies to the providers and servers that are opened afterwards. The caller closes it last. */
-  shareLogins?(): Promise<LoginSharing>;
+  /** Closes the command's SSH connections, so that its next step logs in again, as a new group membership requires. */
+  logOut?(): Promise<void>;
   /**
    * Runs until `signal` aborts or, with `once`, until all clusters have converged. Returns the exit code. Before any
    * cluster is reconciled, `onWebUi` receives the web UI's link with a token, or null if there is no web UI.

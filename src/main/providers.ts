@@ -89,5 +89,5 @@ export async function buildConnector(kind: ProviderKind, deps: ProviderDeps): Pr
     import('../providers/hosts/connector.ts'),
     import('./host-texts.ts'),
   ]);
-  return createHostsConnector(deps.specs, await openHostTexts(deps), deps.clock);
+  return createHostsConnector(deps.specs, await openHostTexts(deps), deps.clock, deps.masters);
 }

@@ -32,10 +32,3 @@ export interface Servers {
   connect(machine: string, port: number, signal: AbortSignal): Promise<Duplex>;
   close(): Promise<void>;
 }
-
-/** Until it is closed, all of a command's work on a server goes through one SSH connection. */
-export interface LoginSharing {
-  /** Closes the connections, so that the next step logs in again. A session does not notice a new group membership. */
-  logOut(): Promise<void>;
-  close(): Promise<void>;
-}

@@ -17,7 +17,6 @@ import { type InitRequest, inspect } from '../../operations/init/inspect.ts';
 import { planInit } from '../../operations/init/plan.ts';
 import * as steps from '../../operations/init/steps.ts';
 import { confirmLost } from '../../operations/recover/confirm-lost.ts';
-import type { LoginSharing } from '../../providers/servers.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
 import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
@@ -57,17 +56,6 @@ export async function init(request: InitRequest, options: InitOptions, paths: Pa
   if (missing) throw badInput(`${missing}: no such file`);
   if (request.replace !== undefined && request.destinations.length > 1)
     throw badInput('--replace takes one new server. Replace or add the others in runs of their own.');
-  const logins = await context.shareLogins?.();
-  return setUp(request, options, logins, paths, context).finally(() => logins?.close());
-}
-
-async function setUp(
-  request: InitRequest,
-  options: InitOptions,
-  logins: LoginSharing | undefined,
-  paths: Paths,
-  context: CliContext,
-): Promise<number> {
   const dialog = dialogOf(paths, context);
   printStderr(context, `Inspecting ${request.destinations.join(', ')}`);
   const facts = await inspect(request, paths, dialog);
@@ -76,7 +64,7 @@ async function setUp(
   await assertMayPush(proposed);
   const run =
     options.yesIKnow === undefined ? { ...proposed, plan: await offerPromotion(proposed.plan, context) } : proposed;
-  const todo = [...(await ignoreSteps(run)), ...stepsOf(run, request, logins, context)];
+  const todo = [...(await ignoreSteps(run)), ...stepsOf(run, request, context)];
   if (todo.length > 0) await confirmPlan(run, todo, options, context);
   for (const [i, { text, perform }] of todo.entries()) {
     printStderr(context, printable(`Step ${i + 1} of ${todo.length}: ${text}`));
@@ -189,12 +177,7 @@ async function ignoreSteps({ facts, paths, context }: steps.InitRun): Promise<re
   }));
 }
 
-function stepsOf(
-  run: steps.InitRun,
-  { archives }: InitRequest,
-  logins: LoginSharing | undefined,
-  context: CliContext,
-): readonly Step[] {
+function stepsOf(run: steps.InitRun, { archives }: InitRequest, context: CliContext): readonly Step[] {
   const { facts, plan, paths } = run;
   const { name, replacement } = facts;
   const { servers, addressPool, added, busy, engine, mtu, successor, promotion, isPromoting } = plan;
@@ -219,7 +202,7 @@ function stepsOf(
   return [
     withoutGroup.length > 0 && {
       text: `add the SSH user to the group docker on ${namesOf(withoutGroup)}`,
-      perform: () => steps.allowDocker(run, withoutGroup).then(() => logins?.logOut()),
+      perform: () => steps.allowDocker(run, withoutGroup).then(() => context.logOut?.()),
     },
     mtu.configured.length > 0 && {
       text: `give overlay networks the servers' MTU of ${mtu.bytes}, in a new /etc/docker/daemon.json on ${namesOf(mtu.configured)}`,

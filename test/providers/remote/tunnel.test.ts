@@ -12,6 +12,7 @@ import {
   type SshTarget,
   sshCommandLine,
 } from '../../../src/providers/remote/ssh/ssh-args.ts';
+import { createTunnels } from '../../../src/providers/remote/ssh/tunnels.ts';
 import { shellHost } from '../../support/hosts/shell-host.ts';
 
 const options = { user: 'ops', identityFile: null, config: null, jump: null };
@@ -82,6 +83,53 @@ it('a command logs in only once more to verify the key that its spec has gained'
   for (const each of [target, pinned, pinned]) masters.push(await logins.masterOf(each, false));
   await logins.close();
   expect([...new Set(masters)].map(({ hostKey }) => hostKey)).toEqual([null, pinned.hostKey]);
+});
+
+describe('the steps of a command', () => {
+  function aCommand(out: string) {
+    const ssh = saying({ out });
+    const children: ChildProcess[] = [];
+    function spawn(): ChildProcess {
+      const child = ssh.spawn();
+      children.push(child);
+      return child;
+    }
+    // The clock stands still, so no login times out.
+    const clock = createVirtualClock();
+    const logins = createSharedLogins(clock, spawn);
+    return { logins, children, killed: ssh.killed, step: () => createTunnels(clock, spawn, logins) };
+  }
+
+  it('share one ssh process, which ends with the command', async () => {
+    const { logins, children, killed, step } = aCommand('skep yes 10.0.0.21 ops\n');
+    for (const tunnels of [step(), step()]) await tunnels.addressOf(target, signal).finally(tunnels.close);
+    expect([children.length, killed.length]).toEqual([1, 0]);
+    await logins.close();
+    await expect(logins.masterOf(target, false)).rejects.toThrow('closed');
+    expect([children.length, killed.length]).toEqual([1, 1]);
+  });
+
+  it('log in once more after the connection was dropped', async () => {
+    const { logins, children, step } = aCommand('skep yes 10.0.0.21 ops\n');
+    const steps = [step(), step()];
+    const controls = () => Promise.all(steps.map((tunnels) => tunnels.controlPath(target, signal)));
+    const [dropped] = await controls();
+    children[0]?.emit('close', 255);
+    await new Promise(setImmediate);
+    expect(await controls()).not.toContain(dropped);
+    expect(children).toHaveLength(2);
+    await logins.close();
+  });
+
+  it('do not wait for an unreachable server when they close', async () => {
+    const { logins, children, killed, step } = aCommand('');
+    const tunnels = step();
+    const pending = expect(tunnels.addressOf(target, signal)).rejects.toThrow('closed');
+    await expect.poll(() => children).toHaveLength(1);
+    await Promise.all([tunnels.close(), pending]);
+    await logins.close();
+    expect(killed).toHaveLength(1);
+  });
 });
 
 it('the ssh command that is shown to the operator matches the one that skep uses', () => {

@@ -9,6 +9,7 @@ import type { Spawn } from './engine-by-ssh.ts';
 import { openTunnel, type Tunnel } from './open-tunnel.ts';
 import { knownHostsOf, readRecordedKey, recordKeyOptions } from './scan-host-key.ts';
 import { bastionsOf, type SshSession, type SshTarget } from './ssh-args.ts';
+import { unlessAborted } from './unless-aborted.ts';
 
 interface PreparedLogin {
   /** The target, routed through a single bastion if it has several. */
@@ -116,8 +117,11 @@ export function createLogins(clock: Clock, signal: AbortSignal, spawn?: Spawn, m
     });
 
   async function openShared(target: SshTarget, isFirstContact: boolean): Promise<Master | null> {
-    const master = await masters?.masterOf(target, isFirstContact);
-    if (!master) return null;
+    if (!masters) return null;
+    // Closing must not wait for the login to a dead server, which belongs to the command.
+    const master = await unlessAborted(masters.masterOf(target, isFirstContact), signal);
+    // Another greeting would cost two round trips, and one of the ten sessions that sshd allows on a connection.
+    if (master.tunnel.hasEngine) return { ...master, tunnel: { ...master.tunnel, close: () => {} } };
     const session = { knownHostsFile: null, via: null };
     const options = { target, socket: await newSocket(), session, master: master.tunnel.control };
     return { tunnel: await openTunnel(options, clock, signal, spawn), hostKey: master.hostKey };

@@ -37,6 +37,8 @@ export interface Tunnel extends OpenLogin {
   readonly control: string;
   /** The host's own address on this connection. */
   readonly address: string;
+  /** Whether the user could access a running engine at the login. */
+  readonly hasEngine: boolean;
   /** Asks the host for a new greeting. */
   greet(signal: AbortSignal, limitMs?: number): Promise<Greeting>;
 }
@@ -146,6 +148,7 @@ export async function openTunnel(
       connectTo: createPortStreams({ socket, control }, { clock, signal, run }),
       control,
       address: greeting.address,
+      hasEngine: engine === 'yes',
       greet,
       ended,
       close: () => void child.kill(),

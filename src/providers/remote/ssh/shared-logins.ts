@@ -1,21 +1,29 @@
+import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../../base/clock.ts';
-import type { LoginSharing } from '../../servers.ts';
 import { createLogins, type Master, type Masters } from './log-in.ts';
 import type { SshTarget } from './ssh-args.ts';
+
+export interface SharedLogins extends Masters {
+  /** Closes the connections, so that the next step logs in again. */
+  logOut(): Promise<void>;
+  close(): Promise<void>;
+}
 
 const keyOf = ({ ssh, options: { user, identityFile, config, jump } }: SshTarget): string =>
   JSON.stringify([ssh, user, identityFile, config, jump]);
 
 /**
- * One SSH connection per server for a command whose steps would each log in. `ufw limit ssh` rejects an address at its
+ * One SSH connection per server for a whole command. `ufw limit ssh` rejects an address at its
  * sixth connection within 30 seconds.
  */
-export function createSharedLogins(clock: Clock, spawn?: Parameters<typeof createLogins>[2]): Masters & LoginSharing {
+export function createSharedLogins(clock: Clock, spawn?: Parameters<typeof createLogins>[2]): SharedLogins {
   const closing = new AbortController();
+  setMaxListeners(0, closing.signal); // there is one listener for each server
   const logins = createLogins(clock, closing.signal, spawn);
   const masters = new Map<string, Promise<Master>>();
 
   function logIn(key: string, requested: SshTarget, isFirstContact: boolean): Promise<Master> {
+    closing.signal.throwIfAborted();
     // The connection outlives the installation of Docker.
     const target = { ...requested, mayUseClient: true } as const;
     const opening = isFirstContact

@@ -90,13 +90,13 @@ export function createTunnels(clock: Clock, spawn?: Spawn, masters?: Masters): T
    * rejects with the same error.
    */
   async function controlOf(target: SshTarget, signal: AbortSignal): Promise<string | null> {
-    const master = masters && (await unlessAborted(masters.masterOf(target, false), signal));
-    if (master) return master.tunnel.control;
     const open = tunnelCache.find(keyOf(target))?.catch((error: unknown) => {
       if (isSshFailure(error, 'login-refused')) throw error;
       return null;
     });
-    return (open && (await unlessAborted(open, signal)))?.control ?? null;
+    const tunnel = open && (await unlessAborted(open, signal));
+    if (masters) return (await unlessAborted(masters.masterOf(target, false), signal)).tunnel.control;
+    return tunnel?.control ?? null;
   }
 
   async function run(
