@@ -36,6 +36,8 @@ export interface CliContext extends DoctorDeps {
   readonly resolveHost?: ResolveHost;
   /** Closes the command's SSH connections, so that its next step logs in again, as a new group membership requires. */
   logOut?(): Promise<void>;
+  /** Set by `skep deploy` if its status directory follows a remote controller. */
+  readonly mirror?: StatusMirror | undefined;
   /**
    * Runs until `signal` aborts or, with `once`, until all clusters have converged. Returns the exit code. Before any
    * cluster is reconciled, `onWebUi` receives the web UI's link with a token, or null if there is no web UI.
@@ -89,4 +91,11 @@ export interface AgentRunOptions {
   readonly selfTest?: InstanceRole;
   /** For the self-test: the controller's bucket. */
   readonly bucket?: string;
+}
+
+export interface StatusMirror {
+  /** The manager that responded as the leader in the latest fetch, if one did. */
+  leaderOf(cluster: string): string | undefined;
+  /** Fetches the statuses now, in place of the next periodic fetch. Never rejects. */
+  refresh(): Promise<void>;
 }

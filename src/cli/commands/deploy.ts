@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
 import type { AddCommand } from '../command.ts';
+import type { StatusMirror } from '../context.ts';
 import { withBusyLine } from '../deploy/busy-line.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parsePositive, timeoutFlag } from '../flags.ts';
@@ -27,6 +28,8 @@ interface Flags extends PathFlags {
   readonly yes?: true;
   readonly force?: true;
   readonly timeout: number;
+  /** No flag: `routeCommand` sets it. */
+  readonly mirror?: StatusMirror;
 }
 
 const collect = (value: string, previous: readonly string[] = []): readonly string[] => [...previous, value];
@@ -132,7 +135,7 @@ export const addDeploy: AddCommand = ({ register, context, action }) => {
       };
       return withBusyLine(context, async (cli) => {
         const { deploy } = await import('../deploy/deploy.ts');
-        return deploy(request, flags.timeout, pathsOf(flags, context), cli);
+        return deploy(request, flags.timeout, pathsOf(flags, context), { ...cli, mirror: flags.mirror });
       });
     }),
   );

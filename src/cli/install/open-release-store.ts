@@ -36,7 +36,8 @@ export async function withReleaseStore<T>(
     return use(localReleaseStore(cluster, paths));
   }
   return withServers(cluster, paths, context, async (opened) => {
-    const { machine } = await waitForCopy(opened, context);
+    const known = opened.machines.find(({ name }) => name === context.mirror?.leaderOf(cluster));
+    const machine = known?.name ?? (await waitForCopy(opened, context)).machine;
     let reminder: readonly string[] = [];
     /** The spec may add a server, to which the managers need access. */
     async function extra(before: Files, sent: LocatedSpec | null): Promise<Files> {

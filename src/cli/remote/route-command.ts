@@ -88,13 +88,19 @@ export async function routeCommand<A extends readonly unknown[]>(
 
   if (isLocal || isOnOneInstance) {
     const { withStatusMirror } = await import('./status-mirror.ts');
-    return withStatusMirror({ clusters, hasOthers, needsCurrent: isCurrent }, paths, context, async (directory) => {
-      const code = await runOn(directory);
-      // The other commands that edit files call `deliverEdit`.
-      if (code === EXIT.success && needsPush)
-        printStderr(context, `If files changed, the managers need them: ${SKEP.push(cluster.name)}`);
-      return code;
-    });
+    return withStatusMirror(
+      { clusters, hasOthers, needsCurrent: isCurrent },
+      paths,
+      context,
+      async (directory, mirror) => {
+        command.setOptionValue('mirror', mirror);
+        const code = await runOn(directory);
+        // The other commands that edit files call `deliverEdit`.
+        if (code === EXIT.success && needsPush)
+          printStderr(context, `If files changed, the managers need them: ${SKEP.push(cluster.name)}`);
+        return code;
+      },
+    );
   }
   if (hasOthers || clusters.length > 1) {
     for (const each of clusters)

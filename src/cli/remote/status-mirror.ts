@@ -11,7 +11,7 @@ import type { StatusFile } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
 import { printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
+import type { CliContext, StatusMirror } from '../context.ts';
 import type { InstalledCluster } from './installed-clusters.ts';
 import { mirroredFromFile } from './misrouted-request.ts';
 import { type StatusSource, statusSourceOf, tableSource } from './status-sources.ts';
@@ -24,7 +24,7 @@ export interface MirrorOptions {
   readonly needsCurrent: boolean;
 }
 
-type Use = (directory: string) => Promise<number>;
+type Use = (directory: string, mirror?: StatusMirror) => Promise<number>;
 
 const REFRESH_MS = 1_000;
 const HEARTBEAT = '_controller.json';
@@ -81,6 +81,7 @@ async function mirror(
   const write = createWriter(directory);
   const controllers = new Map<StatusSource | null, ControllerFile | null>();
   const warnings = new Map<StatusSource, string | undefined>();
+  const leaders = new Map<string | null, string | undefined>();
   const stored = new Map<string, string>();
   const isOnlySource = !hasOthers && sources.length === 1;
 
@@ -99,6 +100,7 @@ async function mirror(
   /** Returns why the statuses could not be fetched, or null. */
   async function fetch(source: StatusSource): Promise<string | null> {
     const fetched = await source.fetch();
+    leaders.set(source.cluster, typeof fetched === 'string' ? undefined : fetched.leader);
     if (typeof fetched === 'string') return fetched;
     const { cluster } = source;
     controllers.set(source, fetched.controller);
@@ -138,13 +140,30 @@ async function mirror(
     return problems;
   }
 
+  let updating: Promise<void> | undefined;
+  let updates = 0;
+  let lastProblems = '';
+  /** One at a time, so that an older response never replaces a newer one. */
+  function update(): Promise<void> {
+    updating ??= refresh()
+      .then((all) => {
+        const problems = all.join('\n');
+        if (problems !== lastProblems && problems !== '') warn(problems);
+        lastProblems = problems;
+        updates++;
+      })
+      .finally(() => {
+        updating = undefined;
+      });
+    return updating;
+  }
+
   async function follow(): Promise<void> {
     // Other commands, such as `skep logs`, read the status once and may then run for days.
-    for (let last = ''; needsCurrent; ) {
+    while (needsCurrent) {
+      const before = updates;
       await context.clock.sleep(REFRESH_MS, signal);
-      const problems = (await refresh()).join('\n');
-      if (problems !== last && problems !== '') warn(problems);
-      last = problems;
+      if (updates === before) await update();
     }
   }
   const warn = (text: string): void => {
@@ -159,7 +178,10 @@ async function mirror(
     following = follow().catch((error: Error) => {
       if (!signal.aborted) warn(`The status is no longer updated: ${error.message}`);
     });
-    const code = await use(directory);
+    const code = await use(directory, {
+      leaderOf: (cluster) => leaders.get(cluster),
+      refresh: () => update().catch(() => {}), // a lasting failure is reported by `follow`
+    });
     return needsCurrent && problems.length > 0 && code === EXIT.success ? EXIT.failure : code;
   } finally {
     done.abort();

@@ -19,6 +19,8 @@ interface RemoteStatuses {
   readonly controller: ControllerFile | null;
   /** What the operator should know although the files could be read. */
   readonly warning?: string;
+  /** The manager that the files are from, if it leads. */
+  readonly leader?: string;
 }
 
 export interface StatusSource {
@@ -86,6 +88,7 @@ export async function statusSourceOf(
       const isInherited = controller !== null && controller.term < term;
       return {
         files,
+        leader: best.machine,
         controller: isInherited ? { ...controller, term, beatAt: isoTime(context.clock.now()) } : controller,
       };
     },

@@ -47,6 +47,8 @@ export interface WaitOutcome {
 
 /** Status files change at most a few times a second. */
 const POLL_MS = 250;
+/** A routine release ends within this time. Until then, each poll fetches a mirrored status, instead of reading one that is up to a second old. */
+const EAGER_FETCH_MS = 30_000;
 /** Used once the target has been met, since it may have to hold for a day. */
 const STABLE_POLL_MS = 5_000;
 /** Each search for a replacement downloads the controller's files. */
@@ -140,6 +142,7 @@ export async function pollTarget(
     const pollMs = stability.wasHealthy ? STABLE_POLL_MS : POLL_MS;
     const sleepMs = Math.min(pollMs, isHealthy ? wellForMs : remainingMs);
     await clock.sleep(sleepMs, signal).catch(() => {}); // if interrupted, poll once more
+    if (polledAt - startedAt < EAGER_FETCH_MS) await context.mirror?.refresh();
     if (!isHealthy) remainingMs -= clock.monotonic() - polledAt;
   }
 }

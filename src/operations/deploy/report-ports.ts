@@ -34,14 +34,19 @@ export async function reportPorts(
     const routed = routes.flatMap(({ service, port }) => (service === key ? port : []));
     // A vendor's image exposes the ports of all its features.
     const exposed = isDeployed && stack.built?.[key] ? exposedPortsOf(loaded.services.get(key)?.value.expose) : [];
-    const expected = [...new Set([...published, ...routed, ...exposed])].map(
+    const answering = routes.flatMap(({ service, host, port }) =>
+      isDeployed && service === key && hasCheck(host, 'Passing') ? port : [],
+    );
+    // A published port leads to another address of the task than a route does.
+    const unproven = [...routed, ...exposed].filter((port) => !answering.includes(port));
+    const expected = [...new Set([...published, ...unproven])].map(
       (port): ExpectedListener => ({
         port,
         kind: routed.includes(port) ? 'routed' : published.includes(port) ? 'published' : 'exposed',
       }),
     );
     const runs = deploy.replicas !== 0 && !isOneShot(deploy) && !isScheduled(deploy.labels ?? {});
-    const hasResponded = isDeployed && routes.some(({ service, host }) => service === key && hasCheck(host, 'Passing'));
+    const hasResponded = answering.length > 0;
     return runs && expected.length > 0 ? { name: `${stack.name}_${key}`, expected, hasResponded } : [];
   });
   if (services.length === 0 || context.signal.aborted || isSimulated(spec.spec.provider)) return;

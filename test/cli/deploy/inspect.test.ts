@@ -79,6 +79,12 @@ describe("a built image's HEALTHCHECK", () => {
     expect(entry().imageChecks).toEqual({ web: CHECK, plain: CHECK, api: CHECK, admin: CHECK });
   });
 
+  it('is read by the inspection that identifies the image', async () => {
+    const { run, calls } = await aBuiltProject({ web: APP });
+    await run('--yes');
+    expect(calls().match(/^image inspect/gm)).toHaveLength(1);
+  });
+
   it('follows the image, and stays without a build', async () => {
     const { build, run, entry } = await aBuiltProject({ web: APP });
     await build(CHECKED);

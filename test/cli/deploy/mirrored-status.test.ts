@@ -1,14 +1,19 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
+import { withReleaseStore } from '../../../src/cli/install/open-release-store.ts';
+import { installedClusters } from '../../../src/cli/remote/installed-clusters.ts';
+import { withStatusMirror } from '../../../src/cli/remote/status-mirror.ts';
 import { layerDigest } from '../../../src/model/installed/file-set.ts';
 import { resolveBuilds } from '../../../src/operations/deploy/build/build-sections.ts';
 import { checkContexts } from '../../../src/operations/deploy/build/check-contexts.ts';
 import { draftDeployment } from '../../../src/operations/deploy/draft-deployment.ts';
 import { planDeployment } from '../../../src/operations/deploy/plan-deployment.ts';
+import { readStatus } from '../../../src/report/status-files.ts';
 import { encodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
+import { findClusterSpec } from '../../../src/spec-files/find-spec.ts';
 import { aProject } from '../support/compose-project.ts';
 import { createInstalledHarness, RUNS_ON, specOf } from '../support/fake-managers.ts';
 import { aStatus, put } from '../support/status-builder.ts';
@@ -29,6 +34,31 @@ describe("the status directory that skep deploy fills with an installed controll
     await run('deploy', 'prod', '--yes');
     expect(existsSync(join(dir, 'status/prod.json'))).toBe(true);
     expect(output()).toMatch(/shop → prod: \w{8} “Start” by ana/);
+  });
+
+  it('spares a second search for the leader, and follows a failover on demand', async () => {
+    const { managers, servers, context } = await createInstalledHarness();
+    const pushed = { files: {}, commit: null, by: 'ana', at: 0, digest: layerDigest({}) };
+    managers.fileSet = { sequence: 1, git: null, pushed };
+    const paths = pathsOf({}, context);
+    const options = { clusters: await installedClusters(paths.specs, context), hasOthers: false, needsCurrent: false };
+    await withStatusMirror(options, paths, context, async (directory, mirror) => {
+      const run = vi.spyOn(servers, 'run');
+      await withReleaseStore(await findClusterSpec('prod', paths), paths, { ...context, mirror }, (store) =>
+        store.read(),
+      );
+      expect(run.mock.calls.map(([machine]) => machine)).toEqual(['m2']);
+      Object.assign(managers, { leader: 'm3', term: 4 });
+      await mirror?.refresh();
+      expect([mirror?.leaderOf('prod'), (await readStatus(directory, 'prod'))?.status.controller?.term]).toEqual([
+        'm3',
+        4,
+      ]);
+      managers.down = ['m3'];
+      await mirror?.refresh();
+      expect(mirror?.leaderOf('prod')).toBeUndefined();
+      return 0;
+    });
   });
 
   it('gets a warning in a build context', async () => {

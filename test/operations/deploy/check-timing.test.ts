@@ -18,7 +18,7 @@ describe('the supplied start probe', () => {
     ['both values', { test: CURL, start_interval: 3_000, start_period: 9_000 }, undefined],
   ])('fits %s', (_, check, expected) => expect(suppliedProbeOf(check)).toEqual(expected));
 
-  it.each([
+  it.each<readonly [string, string[], boolean]>([
     ...['postgres:17', 'mysql:8', 'redis', 'mongo', 'rabbitmq:4', 'memcached'].map(
       (image) => [image, CURL, true] as const,
     ),

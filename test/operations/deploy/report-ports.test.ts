@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { routeUrlOf } from '../../../src/model/sites/route.ts';
 import { reportPorts } from '../../../src/operations/deploy/report-ports.ts';
 import { aStatus, putStatus } from '../../cli/support/status-builder.ts';
@@ -19,9 +19,10 @@ it("reports listeners that it cannot read as unknown, unless the check of the se
   const warnings: string[] = [];
   const context = {
     signal: new AbortController().signal,
-    nodes: () => Promise.reject(new Error('no node responds')),
+    nodes: vi.fn(() => Promise.reject(new Error('no node responds'))),
     warn: (lines: readonly string[]) => warnings.push(...lines),
   };
   await reportPorts(plan as never, true, context as never);
   expect(warnings).toEqual(['Whether shop_api listens on its ports is unknown: no node responds']);
+  expect(context.nodes, 'the listeners of web are not even read').toHaveBeenCalledOnce();
 });

@@ -95,7 +95,7 @@ describe('the steps of a command', () => {
       return child;
     }
     // The clock stands still, so no login times out.
-    const clock = createVirtualClock();
+    const clock = createVirtualClock(0);
     const logins = createSharedLogins(clock, spawn);
     return { logins, children, killed: ssh.killed, step: () => createTunnels(clock, spawn, logins) };
   }

@@ -29,6 +29,8 @@ export interface BuiltImage {
   readonly services: readonly string[];
   /** Its ID in the engine that built it. */
   readonly id: string;
+  /** From `docker image inspect`. Omitted if it is simulated. */
+  readonly details?: object;
   /** The image that its first service has had so far. */
   readonly previous?: string | undefined;
   /** The nodes to send it to. Empty if it goes to a registry. */
@@ -200,13 +202,14 @@ async function identifyImages(
   const archives = new Map<string, ImageExport>();
   const isCached = [...sections.values()].every((build) => !build.no_cache && !build.no_cache_filter?.length);
   for (const { key, services, pushTo, arch, tag, result } of targets) {
-    const { Id: id, RootFS, Descriptor } = (await inspectImage(tag, context).catch(() => null)) ?? {};
+    const details = (await inspectImage(tag, context).catch(() => null)) ?? {};
+    const { Id: id, RootFS, Descriptor } = details;
     if (id === undefined)
       throw new CliError(
         `Docker lacks the image that buildx built for ${key}. Nothing was written: select a builder that can load images with BUILDX_BUILDER, and try again.`,
       );
     if (pushTo) {
-      images.set(key, unpushed(pushTo, services, id));
+      images.set(key, { ...unpushed(pushTo, services, id), details });
       continue;
     }
     // With the containerd image store, some versions of buildx do not report the digest.
@@ -222,7 +225,7 @@ async function identifyImages(
     const digest = configDigest ?? (await archive.open()).configDigest;
     const name = shippedImageName(project.name, arch, digest);
     const previous = project.existing?.built?.[key];
-    const same = images.get(name) ?? { name, id, previous, archive, nodes: nodesOf(arch), services: [] };
+    const same = images.get(name) ?? { name, id, details, previous, archive, nodes: nodesOf(arch), services: [] };
     images.set(name, { ...same, services: [...same.services, ...services] });
   }
   // The nodes will need a new image, so it is exported during the plan. Only one archive is on the disk at a time.

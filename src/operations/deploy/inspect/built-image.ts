@@ -2,12 +2,10 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { promisify } from 'node:util';
 import type { Caller } from '../../../base/caller.ts';
-import { CliError } from '../../../base/exit.ts';
-import { lastLine, tailOf } from '../../../base/tail.ts';
+import { tailOf } from '../../../base/tail.ts';
 import { firstFileOf } from '../../../docker/tar.ts';
 import type { ImageWithVolumes } from '../../containers/image-volumes.ts';
 import type { BuiltImage } from '../build/build-images.ts';
-import { inspectImage } from '../build/buildx.ts';
 import type { CheckTiming } from '../probes/check-timing.ts';
 
 /** Reads the images of this run in the engine that built them. It starts no container, so any architecture works. */
@@ -35,20 +33,8 @@ export interface InspectedImage extends ImageWithVolumes {
 /** By service. */
 export type InspectedImages = ReadonlyMap<string, InspectedImage>;
 
-export async function inspectBuiltImages(images: readonly BuiltImage[], caller: Caller): Promise<InspectedImages> {
-  const entries = await Promise.all(
-    images.map(async ({ id, services }) => {
-      const image = await inspectImage(id, caller).catch((error: Error) => {
-        caller.signal.throwIfAborted();
-        throw new CliError(
-          `Cannot read the built image of ${services[0]}: ${lastLine(error.message)}. Nothing was written: check that Docker runs on this computer, and try again.`,
-        );
-      });
-      return services.map((key) => [key, { ...image, Id: id }] as const);
-    }),
-  );
-  return new Map(entries.flat());
-}
+export const inspectedImagesOf = (images: readonly BuiltImage[]): InspectedImages =>
+  new Map(images.flatMap(({ id, services, details }) => services.map((key) => [key, { ...details, Id: id }] as const)));
 
 export function checkTimingsOf(images: InspectedImages): ReadonlyMap<string, CheckTiming> {
   const msOf = (nanoseconds = 0) => nanoseconds / 1e6 || undefined;

@@ -4,7 +4,7 @@ import type { BuiltImage } from '../build/build-images.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
 import { askPlainFiles } from './ask-plain-files.ts';
-import { checkTimingsOf, inspectBuiltImages } from './built-image.ts';
+import { checkTimingsOf, inspectedImagesOf } from './built-image.ts';
 import { checkExternalNetworks } from './check-networks.ts';
 import { checkSourceBinds } from './check-source.ts';
 import { coveredFilesWarnings } from './covered-files.ts';
@@ -25,7 +25,7 @@ export async function inspectProject(
 ): Promise<DeployDraft> {
   if (translateDraft(built).errors.size > 0) return built; // the plan reports them
   const isReal = !isSimulated(built.current.spec.provider);
-  const configs = await inspectBuiltImages(isReal ? images : [], context);
+  const configs = inspectedImagesOf(isReal ? images : []);
   const sourceWarnings = await checkSourceBinds(built, configs, context);
   const all = new Map(configs);
   const withVolumes = isReal

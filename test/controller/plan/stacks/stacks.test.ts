@@ -273,6 +273,18 @@ describe('a compose stack', () => {
     expect(runningFor(5_000).steps).toMatchObject([{ kind: 'deploy', services: ['shop_api'] }]);
   });
 
+  it.each([
+    [{}, 'a new task of shop_web is serving, and Docker is monitoring the update'],
+    [{ runsOnlyOldTasks: true }, 'shop_web is being updated'],
+    [{ startedAt: 0 }, 'shop_web is being updated'],
+  ] as const)('says whether an update with %j is serving', (facts, because) => {
+    const services = [aStackService('shop_web', { updating: true }, { startedAt: START - 1_000, ...facts })];
+    expect(plan({ services, stackRecord: { ...STACK_RECORD, isClean: false } })).toMatchObject({
+      state: 'Deploying',
+      because,
+    });
+  });
+
   it('is not healthy until its tasks have run for a while, and fails when that takes too long', () => {
     const services = [aStackService('shop_web', {}, { startedAt: START - 1_000 })];
     const stackRecord = { ...STACK_RECORD, isClean: false };

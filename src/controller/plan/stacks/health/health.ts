@@ -93,12 +93,21 @@ export function firstHealthProblem(
         cause: `${service.name} has ${running} of ${declared} tasks running${detail ? ` (${detail})` : ''}${suffix}`,
       };
     }
-    if (service.updating) return { cause: `${service.name} is being updated` };
+    if (service.updating) return { cause: describeUpdate(service, since) };
     // Ignore a future timestamp from a node whose clock is ahead.
     const ageMs = now - (startedAt ?? 0);
     if (ageMs >= 0 && ageMs < monitorMs) return { cause: `${service.name} has only just started` };
   }
   return null;
+}
+
+/** Docker reports an update as running until the monitor period of its last task has passed. */
+function describeUpdate({ name, deployment }: ServiceView, since: number): string {
+  const { startedAt = null, runsOnlyOldTasks, starting } = deployment ?? {};
+  const isServing = startedAt !== null && startedAt >= since && !runsOnlyOldTasks && !starting;
+  return isServing
+    ? `a new task of ${name} is serving, and Docker is monitoring the update`
+    : `${name} is being updated`;
 }
 
 /** Describes the first scheduled job whose last run failed or is stuck, or returns null. */
