@@ -1,5 +1,6 @@
 import { runProgram } from '../../../base/run-program.ts';
 import { readClientMajor } from '../../../compose/client-version.ts';
+import { isSimulated } from '../../../model/provider-traits.ts';
 import { START_INTERVAL_MAJOR, type StartProbes } from '../../../model/start-probes.ts';
 import { seriesOf } from '../../../model/swarm/engine-releases.ts';
 import { controllerOlderThan } from '../../../report/older-controller.ts';
@@ -16,10 +17,12 @@ export interface ProbeSupport {
 
 /** @param stored those among the project's own files */
 export async function readProbeSupport(
-  { request, paths, status, project, release, controller }: DeployDraft,
+  { request, paths, status, project, release, controller, current }: DeployDraft,
   stored: StartProbes,
   signal: AbortSignal,
 ): Promise<ProbeSupport> {
+  // A simulated cluster has no images to read, and runs no health checks.
+  if (isSimulated(current.spec.provider)) return { obstacle: undefined, hasOlderEngine: false };
   const majors = Object.keys(status?.status.swarm?.engineVersions ?? {})
     .map(seriesOf)
     .filter(Boolean)
