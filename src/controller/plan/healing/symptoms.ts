@@ -37,7 +37,7 @@ export function symptomOf(node: Node, situation: Situation): Symptom | null {
   }
   if (member === null || isJoining(member)) {
     const hasJoined = member?.state === 'ready' || member?.state === 'unknown';
-    return hasJoined || pool === null || !isOverdue(machine, pool, situation)
+    return hasJoined || pool === null || !isLateToJoin(machine, pool, situation)
       ? null
       : { kind: 'startup', what: startupText(node, situation) };
   }
@@ -81,6 +81,17 @@ export const waitFor = ({ machine, at }: Restart): Wait => ({
 export function isOverdue(machine: Machine, pool: DesiredPool, { record, now }: Situation): boolean {
   const starts = startsOf(machine, record.health, now).map((marker) => marker.at);
   return now - Math.max(machine.createdAt, ...starts) >= pool.health.startupTimeoutMs;
+}
+
+/**
+ * Whether the machine should have joined by now. A recovery restarts its timeout, because it may have left the old swarm
+ * only then. While there is no swarm, an idle engine can only wait, unless it is the one that creates the swarm.
+ */
+function isLateToJoin(machine: Machine, pool: DesiredPool, situation: Situation): boolean {
+  const { record, swarm, now } = situation;
+  const isIdle = machine.engine?.swarm === 'inactive' && !machine.engine.holdsSwarm;
+  if (swarm === null && isIdle && machine.id !== record.founder) return false;
+  return isOverdue(machine, pool, situation) && now - (record.recoveredAt ?? 0) >= pool.health.startupTimeoutMs;
 }
 
 /** Describes how far a machine got that did not join in time. */

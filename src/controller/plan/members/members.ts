@@ -3,9 +3,11 @@ import { MANAGERS } from '../../../model/ids.ts';
 import type { Machine } from '../../../model/observed.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { describeProblem } from '../../../model/problem.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { hasGuardedData, localDataHold } from '../drains/local-data.ts';
 import { planSurgeCleanup } from '../drains/surge.ts';
 import {
   type DriftCorrectionPlan,
@@ -236,12 +238,20 @@ function planWithoutSwarm(
   // Only a manager with an unreachable engine could still bring the swarm back.
   const isLost = record.swarmId !== null && machines.every((m) => m.pool !== MANAGERS || m.engine !== null);
   // Without a swarm, the only machines being replaced are those that never responded or never initialized one. They run
-  // no tasks.
-  const removals = leavingNodes.map((l): Step => ({ kind: 'remove-machine', machine: l.node.machine.id, why: l.why }));
+  // no tasks, but may have data from an abandoned swarm. A user-provided server keeps its disk.
+  const guarded = usesExistingMachines(desired.spec.spec.provider)
+    ? []
+    : leavingNodes.filter(({ node }) => hasGuardedData(node, situation));
+  const dataHolds = guarded.flatMap(
+    ({ node }) => localDataHold(record.cluster, node, null, 'replace', record.recoveredAt) ?? [],
+  );
+  const removals = leavingNodes
+    .filter((l) => !guarded.includes(l))
+    .map((l): Step => ({ kind: 'remove-machine', machine: l.node.machine.id, why: l.why }));
   const unreachableManagers = record.swarmId === null ? EMPTY_PARTIAL_PLAN : planUnreachableManagers(situation);
   return {
     steps: [...planLeaves(record, staying, null), ...planInit(desired, record, machines), ...removals],
-    holds: isLost ? [swarmGoneHold(record, machines)] : unreachableManagers.holds,
+    holds: [...(isLost ? [swarmGoneHold(record, machines)] : unreachableManagers.holds), ...dataHolds],
     waits: unreachableManagers.waits,
   };
 }

@@ -359,7 +359,7 @@ function quorumLossRemedy(
   [survivor]: readonly MachineId[],
   managers: readonly Node[],
 ): readonly Advice[] {
-  if (managers.length === 0) return noSurvivorRemedy(record.cluster);
+  if (managers.length === 0) return noSurvivorRemedy(record);
   return [
     'enough managers return (skep starts stopped ones)',
     commandStep('if they are permanently lost: ', recoverCommand(record, { survivor })),
@@ -370,18 +370,17 @@ function quorumLossRemedy(
 const recoverCommand = ({ cluster, security }: ClusterRecord, options: RecoverArguments = {}): string =>
   SKEP.recover(cluster, { ...options, ...(security?.autolock && { unlockKeyFile: 'FILE' }) });
 
-/** Tells the operator what to do when no manager survives: restore a backup or start over. */
-const noSurvivorRemedy = (cluster: string): readonly Advice[] => [
-  'the managers return with their disks',
-  losingData(
-    commandStep(
-      'if they are permanently lost: ',
-      SKEP.recover(cluster, { from: 'BACKUP', keyFile: 'FILE' }),
-      ' (later changes to the swarm are lost)',
-    ),
-  ),
-  startOverStep('or without a backup: ', cluster),
-];
+/** Tells the operator what to do when no manager survives: restore a backup, if skep can write to a disk, or start over. */
+function noSurvivorRemedy({ cluster, spec }: ClusterRecord): readonly Advice[] {
+  const [waiting, ifLost] = ['the managers return with their disks', 'if they are permanently lost: '];
+  if (!traitsOf(spec).hasDiskAccess) return [waiting, startOverStep(ifLost, cluster)];
+  const restore = SKEP.recover(cluster, { from: 'BACKUP', keyFile: 'FILE' });
+  return [
+    waiting,
+    losingData(commandStep(ifLost, restore, ' (later changes to the swarm are lost)')),
+    startOverStep('or without a backup: ', cluster),
+  ];
+}
 
 const startOverStep = (condition: string, cluster: string): NextStep =>
   losingData(
@@ -398,7 +397,7 @@ export function swarmGoneHold(record: ClusterRecord, machines: readonly Machine[
   const [detail, advice] =
     holders.length > 0
       ? [`the disk of ${holders.join(', ')} holds that swarm's state`, [commandStep('', recoverCommand(record))]]
-      : ['skep never creates a second swarm automatically', noSurvivorRemedy(record.cluster)];
+      : ['skep never creates a second swarm automatically', noSurvivorRemedy(record)];
   const reason = `the cluster record names swarm ${record.swarmId} but no machine is in a swarm; ${detail}`;
   return { reason: 'SwarmUnreachable', what: BLOCKED_ACTION, why: reason, ...clearedBy(...advice) };
 }

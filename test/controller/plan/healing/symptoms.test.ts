@@ -20,10 +20,10 @@ it.each([
   ['has five minutes to join', 5 * MINUTE - 1, [], undefined],
   ['has five minutes from its last start', 60 * MINUTE, [marker('start', 5 * MINUTE - 1)], undefined],
   ['is a failed startup five minutes after its last start', 60 * MINUTE, [marker('start', 5 * MINUTE)], 'startup'],
-])('before a swarm exists, a machine that never joined %s', (_, agoMs, health, kind) => {
+])('before a swarm exists, a founder that never joined %s', (_, agoMs, health, kind) => {
   const machine = aMachine('m1', { createdAt: START - agoMs });
   const node = { machine, member: null, pool, stage: 'silent' } as const;
-  const at = { ...plannersView(aSituation({}, {}), { record: aRecord({ health }) }), swarm: null };
+  const at = { ...plannersView(aSituation({}, {}), { record: aRecord({ health, founder: machine.id }) }), swarm: null };
   expect(symptomOf(node, at)?.kind).toBe(kind);
 });
 

@@ -1,11 +1,13 @@
 import { describe, expect, it } from 'vitest';
+import { ok } from '../../../../src/base/result.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import { proposeNewSwarm } from '../../../../src/controller/plan/recovery/propose.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import type { Machine } from '../../../../src/model/observed.ts';
+import type { ClusterRecord } from '../../../../src/model/record.ts';
 import type { Recovery } from '../../../../src/model/recovery.ts';
 import { anAwsSpec } from '../../../support/aws/an-aws-spec.ts';
-import { anInfrastructure, START } from '../../../support/planner/builders.ts';
+import { aMachine, anInfrastructure, START } from '../../../support/planner/builders.ts';
 import { silent, withRecord } from '../../../support/planner/guard-rows.ts';
 import { aSituation, FACTS, type Situation, seen, withMachine } from '../../../support/planner/worlds.ts';
 
@@ -71,4 +73,53 @@ describe('the lost managers of a recovery from a survivor', () => {
     ['no longer reports', withMachine(three, MANAGER, { engine: null })],
     ['no longer exists', { ...three, machines: three.machines.filter(({ id }) => id !== MANAGER) }],
   ])('retain their disks if the survivor %s', (_, at) => expect(removalsIn(at)).toEqual([]));
+});
+
+it('the hold for a cluster on AWS without a manager offers no restore of the swarm, which AWS does not support', () => {
+  const at = { ...onAws, machines: onAws.machines.filter(({ id }) => id !== MANAGER) };
+  const [hold] = planCluster(at.declared, seen(at, { swarm: ok(null) }), FACTS).holds;
+  expect(hold?.nextSteps.flatMap(({ command }) => command ?? [])).toEqual(['skep recover demo --start-over']);
+});
+
+describe('after starting over, while there is no new swarm', () => {
+  const [WORKER, MINUTE] = ['demo-web-0001', 60_000];
+  const booting = { state: 'booting', engine: null, createdAt: START } as const;
+
+  /** Both machines are a day old, and their grace period is over if they count as overdue. */
+  function outcomeAfter(minutes: number, manager: Partial<Machine>, worker: Partial<Machine> = {}) {
+    const old = { createdAt: START - 1_440 * MINUTE, localData: [] };
+    const machines = [
+      aMachine(MANAGER, { ...old, pool: 'managers', ...manager }),
+      aMachine(WORKER, { ...old, pool: 'web', zone: 'b', ...worker }),
+    ];
+    let record: ClusterRecord = {
+      ...onAws.record,
+      swarmId: null,
+      founder: MANAGER as MachineId,
+      firstReadyAt: null,
+      recoveredAt: START - minutes * MINUTE,
+    };
+    const planAt = (now: number) =>
+      planCluster(onAws.declared, seen({ ...onAws, record, machines }, { swarm: ok(null), now }), FACTS);
+    record = planAt(START).batch.find((step) => step.kind === 'write-record')?.next ?? record;
+    const { batch, holds } = planAt(START + MINUTE);
+    return [
+      ...batch.flatMap((step) => (step.kind === 'remove-machine' ? step.machine : [])),
+      ...holds.map(({ reason }) => reason),
+    ];
+  }
+
+  it('a responding worker stays, however long the new manager takes', () => {
+    expect(outcomeAfter(60, booting)).toEqual([]);
+  });
+
+  it('the startup timeout of an unreachable worker, and of the founder, counts from the recovery', () => {
+    expect(outcomeAfter(2, {}, { engine: null })).toEqual([]);
+    expect(outcomeAfter(60, booting, { engine: null })).toEqual([WORKER]);
+    expect(outcomeAfter(60, {})).toEqual([MANAGER]);
+  });
+
+  it('an overdue founder that may have data is held', () => {
+    expect(outcomeAfter(60, { localData: null })).toEqual(['LocalDataHeld']);
+  });
 });
