@@ -270,6 +270,15 @@ describe('skep install on AWS', () => {
     });
   });
 
+  it('skips a minor version while the agent is supported, and leaves the spec alone', async () => {
+    const aws = await openEmptyAccount();
+    await aws.run(`create prod --provider aws --archive ${aws.release('0.10.0')} --yes-i-know prod`);
+    const spec = readFileSync(join(aws.dir, 'clusters/prod.yaml'), 'utf8');
+    const line = `install prod --archive ${aws.release('0.12.0')} --yes-i-know prod`;
+    const { code, text } = await aws.run(line, { version: '0.12.0' });
+    expect([code, readFileSync(join(aws.dir, 'clusters/prod.yaml'), 'utf8')], text).toEqual([0, spec]);
+  });
+
   it("reports the new instance's log and the rollback if it fails to start", async () => {
     const aws = await openEmptyAccount();
     await aws.create();

@@ -30,7 +30,7 @@ export const clock: Clock = {
   sleep: (ms, signal) => systemClock.sleep(ms === POLL_MS ? 25 : ms, signal),
 };
 
-interface RunOptions extends Partial<Pick<CliContext, 'ask' | 'cwd' | 'clock' | 'env'>> {
+interface RunOptions extends Partial<Pick<CliContext, 'ask' | 'cwd' | 'clock' | 'env' | 'version'>> {
   readonly failpoint?: Failpoint;
   /** Replaces calls of the account. */
   readonly patch?: (account: AwsAccount) => Partial<AwsAccount>;
