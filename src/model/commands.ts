@@ -164,6 +164,12 @@ export const SKEP = {
   uninstall: (cluster: string) => `skep uninstall ${cluster}`,
   update: (cluster: string, path: string, value: number | string | boolean) =>
     `skep update ${cluster} --set ${path}=${value}`,
+  /** @param lists the new items, by the path of each list */
+  updateLists: (cluster: string, lists: Readonly<Record<string, readonly string[]>>) =>
+    line(
+      `skep update ${cluster}`,
+      ...Object.entries(lists).map(([path, items]) => `--set ${quoteShellWord(`${path}=[${items.join(',')}]`)}`),
+    ),
   updateAgent: (cluster: string, { source, sha256 }: { readonly source: string; readonly sha256: string }) =>
     `skep update ${cluster} --set spec.aws.agent.source=${source} --set spec.aws.agent.sha256=${sha256} --sync`,
   upSimulated: () => 'skep up demo --provider simulated',

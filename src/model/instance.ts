@@ -7,6 +7,7 @@ export interface InstanceView {
   readonly state: 'pending' | 'running' | 'stopping' | 'stopped' | 'shutting-down' | 'terminated' | 'unknown';
   /** The current instance type, which an operator may have changed since the launch. */
   readonly type?: string;
+  readonly subnet?: string;
   /** The status check that fails. `system` means AWS's hardware or network. */
   readonly failedCheck?: 'system' | 'instance';
   /** The next scheduled event. `notBefore` is in ms since the epoch. */

@@ -104,6 +104,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   status: [SKEP.status(), SKEP.status('shop')],
   trust: [SKEP.trust('shop', 'm1')],
   update: [SKEP.update('shop', 'spec.paused', false)],
+  updateLists: [SKEP.updateLists('shop', { 'spec.workers[0].zones': ['a', 'b'] })],
   updateAgent: [SKEP.updateAgent('shop', { source: 'https://example.com/skep.tgz', sha256: 'f'.repeat(64) })],
   upSimulated: [SKEP.upSimulated()],
   validate: [SKEP.validate('clusters/shop.yaml'), SKEP.validate("/srv/ada's clusters/shop.yaml")],

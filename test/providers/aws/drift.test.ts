@@ -317,6 +317,22 @@ describe('a running cluster', () => {
     });
   });
 
+  it("takes a failed zone's subnet from the pools of an existing VPC, and leaves the load balancer and the instance alone", async () => {
+    const subnetIds = (await stackOf('Base'))?.outputs?.Subnets?.split(',') ?? [];
+    const network = { vpcId: await cluster.id('Base', 'Vpc'), subnetIds };
+    cluster = driftingCluster(aws, 'two');
+    cluster.declare({ aws: { network } });
+    const [before] = (await cluster.reconcile()).machines;
+    const balancer = await stackOf('Balancer');
+    const remaining = subnetIds.filter((subnet) => subnet !== before?.instance?.subnet).sort();
+    cluster.declare({
+      aws: { network: { ...network, subnetIds: remaining }, balancer: { ...SETTINGS.balancer, subnetIds } },
+    });
+    await cluster.expectAsDeclared();
+    expect([remaining.length, (await groupOf('web'))?.settings.subnets]).toEqual([2, remaining]);
+    expect([await stackOf('Balancer'), cluster.worker()]).toEqual([balancer, before?.id]);
+  });
+
   it('does not blame an instance for a parameter that someone edited in its stack', async () => {
     // A real update would add a launch template version, and only an agent could then report the instance's hash.
     describeAs('Pool-web', ({ Parameters = [] }) => {

@@ -24,6 +24,15 @@ export function circuitBreakerReason(
   if (unhealthy > maxUnhealthy) {
     return `${unhealthy} of ${pool.count} nodes of ${pool.name} are unhealthy or being replaced, and maxUnhealthy allows ${maxUnhealthy}`;
   }
+  return zoneFailureOf(machine, pool, nodes);
+}
+
+/** The circuit breaker's rule for zones, which no setting changes. Null unless the machine's whole zone has failed. */
+export function zoneFailureOf(
+  machine: Pick<Machine, 'zone'>,
+  pool: DesiredPool,
+  nodes: readonly CheckedNode[],
+): string | null {
   // Ignore replacements that are still joining. Counted as unhealthy, they would trip the circuit breaker, be removed
   // as surplus, and be created again.
   const hasExtraNodes = nodes.filter((c) => c.node.machine.pool === pool.name).length > pool.count;

@@ -14,8 +14,9 @@ import { localDataHold } from '../drains/local-data.ts';
 import { type LeavingNode, terminatingNodesIn } from '../leaving-nodes.ts';
 import type { Node } from '../nodes.ts';
 import { operatorHold, type Situation } from '../situation.ts';
-import { type CheckedNode, circuitBreakerReason } from './circuit-breaker.ts';
+import { type CheckedNode, circuitBreakerReason, zoneFailureOf } from './circuit-breaker.ts';
 import { isGivenUp } from './dead-instances.ts';
+import { failedZoneAdvice } from './failed-zone.ts';
 import { failedStartups, nextHealthMarkers, unhealthySince } from './health-markers.ts';
 import { holdWithoutStandby, recoveryRemedy } from './standbys.ts';
 import { START_WINDOW_MS, type Symptom, startsOf, symptomOf } from './symptoms.ts';
@@ -49,18 +50,15 @@ const neverJoined = ({ node, symptom }: UnhealthyNode): boolean =>
  * `health.replace` is false, too many of the pool's machines have failed to join, the circuit breaker is open, or the
  * node has protected data. The last two do not apply to managers, which the quorum rules protect instead.
  */
-function replacementHold(
-  unhealthy: UnhealthyNode,
-  checked: readonly CheckedNode[],
-  { desired, record, swarm }: Situation,
-): Hold | null {
+function replacementHold(unhealthy: UnhealthyNode, checked: readonly CheckedNode[], situation: Situation): Hold | null {
+  const { desired, record, swarm } = situation;
   const { node, pool, symptom } = unhealthy;
   const { machine } = node;
-  const held = (reason: Hold['reason'], why: string, advice: Advice): Hold => ({
+  const held = (reason: Hold['reason'], why: string, ...advice: readonly Advice[]): Hold => ({
     reason,
     what: `replace ${machine.id}`,
     why,
-    ...clearedBy(advice),
+    ...clearedBy(...advice),
   });
   // The operator removes a user-provided server from the spec instead of deleting the machine.
   const removeFromSpec = usesExistingMachines(desired.spec.spec.provider)
@@ -90,7 +88,10 @@ function replacementHold(
   }
   const breakerReason = pool.name === MANAGERS ? null : circuitBreakerReason(node, pool, checked);
   if (breakerReason !== null) {
-    const release = `the nodes recover, or raise health.maxUnhealthy, or ${removeFromSpec ?? `remove ${machine.id} manually`}`;
+    const removal = removeFromSpec ?? `remove ${machine.id} manually`;
+    if (zoneFailureOf(machine, pool, checked))
+      return held('Braked', `${symptom.what}; ${breakerReason}`, ...failedZoneAdvice(node, removal, situation));
+    const release = `the nodes recover, or raise health.maxUnhealthy, or ${removal}`;
     return held('Braked', `${symptom.what}; ${breakerReason}`, release);
   }
   // A dead manager reduces fault tolerance while it is in Raft, and leaving Raft does not touch its disk. So only the

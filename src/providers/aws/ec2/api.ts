@@ -5,7 +5,7 @@ import { TAG } from '../names.ts';
 
 /** The EC2 calls for a cluster's instances and disks. They reject like the SDK. */
 
-export interface Ec2Instance extends Pick<InstanceView, 'state' | 'type' | 'failedCheck' | 'event'> {
+export interface Ec2Instance extends Pick<InstanceView, 'state' | 'type' | 'subnet' | 'failedCheck' | 'event'> {
   readonly id: string;
   readonly isSpot: boolean;
   /** Null if EC2 lists no EBS root volume, as during the launch and after the termination. */
@@ -54,10 +54,11 @@ function instanceOf(item: XmlElement): Ec2Instance {
   const device = textAt(item, 'rootDeviceName');
   const mapping = elementsAt(item, 'blockDeviceMapping', 'item').find((each) => textAt(each, 'deviceName') === device);
   const volume = mapping && textAt(mapping, 'ebs', 'volumeId');
-  const type = textAt(item, 'instanceType');
+  const [type, subnet] = [textAt(item, 'instanceType'), textAt(item, 'subnetId')];
   return {
     id: textAt(item, 'instanceId') ?? '',
     ...(type && { type }),
+    ...(subnet && { subnet }),
     state: STATES.find((state) => state === textAt(item, 'instanceState', 'name')) ?? 'unknown',
     isSpot: textAt(item, 'instanceLifecycle') === 'spot',
     root:

@@ -17,7 +17,7 @@ export function withInstance(machine: Machine, reading: Reading, recent: RecentC
   const { unhealthy: isMarked, ...rest } = machine;
   if (!instance || instance.state === 'unknown')
     return machine.engine === null ? { ...machine, instance: { state: 'unknown' } } : machine;
-  const { type, failedCheck, event, root } = instance;
+  const { type, subnet, failedCheck, event, root } = instance;
   // The agent's report is more recent than the reading.
   const state = machine.engine
     ? 'running'
@@ -30,6 +30,7 @@ export function withInstance(machine: Machine, reading: Reading, recent: RecentC
   const view: InstanceView = {
     state,
     ...(type && { type }),
+    ...(subnet && { subnet }),
     ...(failedCheck && { failedCheck }),
     ...(event && { event }),
     ...(hasStaleMark && { hasStaleMark }),
