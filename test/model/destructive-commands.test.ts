@@ -27,7 +27,7 @@ it.each([
   ON_SERVER.removeVolume('shop_data'),
   ON_SERVER.crashLocalNode('prod', 'web'),
   `${AWS_CLI.unprotectStack('pool')} && ${AWS_CLI.deleteStack('pool')}`,
-  AWS_CLI.deleteGroup('pool'),
+  AWS_CLI.deleteGroup('pool', 'arn:aws:cloudformation:eu-west-3:123456789012:stack/pool/1'),
   AWS_CLI.replaceInstance('i-1'),
 ])('%s is marked and comes last, unless its step states an exception', (command) => {
   const { nextSteps } = clearedBy(commandStep('', command), losslessStep('', command));
