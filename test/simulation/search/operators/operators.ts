@@ -26,16 +26,19 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
   const aws = createAwsAccount(sim);
   let operator: Operator | null = null;
   let author: ReturnType<typeof createAuthor> | null = null;
+  let createReleaser: typeof createReleaseOperator | undefined;
   let releaser: ReturnType<typeof createReleaseOperator> | null = null;
   return {
     async prepare() {
       if (account) sim.overrides.provider = cloudProviderOver(account, textsInMemory());
       // Its file loads the AWS SDK.
       if (scenario.isOnAws) sim.overrides.provider = (await import('../aws/provider.ts')).awsProviderOver(aws);
+      // An import takes real time. After the controller's start, it would race with the first reconciliation.
+      if (scenario.hasRollbacks) createReleaser = (await import('../rollbacks/operator.ts')).createReleaseOperator;
       await standUpHosts(sim, scenario);
     },
     async begin() {
-      if (scenario.hasRollbacks) releaser = (await import('../rollbacks/operator.ts')).createReleaseOperator(stage);
+      releaser = createReleaser?.(stage) ?? null;
       if (!scenario.operator) return;
       // Its file loads the command line and the web page too.
       const { createOperator } = await import('../operator/operator.ts');
