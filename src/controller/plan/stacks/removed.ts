@@ -4,7 +4,8 @@ import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { ObservedStack } from '../../../model/stack.ts';
 import { confirmation } from '../confirmation.ts';
 import type { LiveSituation } from '../situation.ts';
-import { emptyRecord, remainingBackoffMs, STACK_RECHECK_MS, type StackPlan } from './stack-plan.ts';
+import { emptyRecord } from './deployment/progress.ts';
+import { remainingBackoffMs, STACK_RECHECK_MS, type StackPlan } from './stack-plan.ts';
 
 /** Stored instead of a hash once the stack's removal has been approved. */
 const REMOVING_HASH = 'going';

@@ -5,7 +5,7 @@ import type { Diagnosis } from '../../../model/diagnosis.ts';
 import type { Drift } from '../../../model/plan.ts';
 import { retriedAt } from '../../../model/retry.ts';
 import type { DeclaredStack, DesiredService, ObservedStack, StackState } from '../../../model/stack.ts';
-import type { DeploymentAttempt, StackRecord } from '../../../model/stack-record.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
 import type { StackStep } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -70,18 +70,6 @@ export const hasSafeDefaults = ({ declared }: Pick<StackSituation, 'declared'>):
 /** Whether the stack's services are deployed in the order of their `depends_on`, instead of all at once. */
 export const isOrdered = ({ declared }: StackSituation): boolean => orderOf(declared) === 'DependsOn';
 
-/**
- * The record's progress in submitting the current files. Undefined before their submission starts and after it ends.
- */
-export const attemptOf = (
-  { desired }: StackSituation,
-  record: StackRecord | undefined,
-): DeploymentAttempt | undefined => (record?.attempt?.hash === desired.hash ? record.attempt : undefined);
-
-/** Whether the current files have passed their checks, so that services may have been changed. */
-export const hasStarted = (stack: StackSituation, record: StackRecord | undefined): boolean =>
-  record?.hash === stack.desired.hash || attemptOf(stack, record) !== undefined;
-
 /** Whether the live service was deployed from the stack's current files. */
 export const hasDesiredVersion = (
   { name, labels }: ServiceView,
@@ -137,12 +125,3 @@ export function remainingBackoffMs(stack: string, hash: string, situation: Situa
     ? 0
     : dueAt(lastCorrection, situation.now) - situation.now;
 }
-
-/** The record of a stack that skep has not deployed yet. */
-export const emptyRecord = ({ now }: Situation): StackRecord => ({
-  hash: '',
-  at: now,
-  commit: null,
-  services: {},
-  isClean: false,
-});

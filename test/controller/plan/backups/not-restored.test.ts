@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { emptyRecord } from '../../../../src/controller/plan/stacks/stack-plan.ts';
+import { emptyRecord } from '../../../../src/controller/plan/stacks/deployment/progress.ts';
 import { defaultSnapshot } from '../../../../src/model/data/snapshot.ts';
 import { STACK_LABEL } from '../../../../src/model/stack.ts';
 import { START } from '../../../support/planner/builders.ts';

@@ -10,11 +10,10 @@ import { confirmation } from '../../confirmation.ts';
 import { opensKnownDatabase } from '../../data/contents.ts';
 import type { Stage } from '../../nodes.ts';
 import type { LiveSituation } from '../../situation.ts';
+import { emptyRecord, hasStarted } from '../deployment/progress.ts';
 import { changedServices, declaredStacksOf } from '../diff/differences.ts';
 import { explainTaskError, loginAdvice } from '../health/health.ts';
 import {
-  emptyRecord,
-  hasStarted,
   remainingBackoffMs,
   retryRequestedAt,
   STACK_RECHECK_MS,

@@ -21,7 +21,8 @@ import type { LocalDataItem } from '../../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { confirmation } from '../../confirmation.ts';
 import { liveServicesBySource } from '../../data/users.ts';
-import { emptyRecord, hasStarted, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { emptyRecord, hasStarted } from '../deployment/progress.ts';
+import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 
 /**
  * The holds for a stack with `format: Compose`, which usually replaces an application that `docker compose` ran on a

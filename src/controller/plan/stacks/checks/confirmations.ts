@@ -3,8 +3,9 @@ import type { ObservedStack } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { confirmedOf } from '../../confirmation.ts';
 import type { Situation } from '../../situation.ts';
+import { emptyRecord } from '../deployment/progress.ts';
 import { isSameImage } from '../diff/comparison.ts';
-import { emptyRecord, type StackPlan } from '../stack-plan.ts';
+import type { StackPlan } from '../stack-plan.ts';
 
 /**
  * Plans the stack with `evaluate`, and saves the operator's confirmations in the stack's record. The next write of the

@@ -17,15 +17,9 @@ import { advisedLabels } from '../diff/comparison.ts';
 import { changedServices, undeclaredServicesOf } from '../diff/differences.ts';
 import { baselineDuring, imagesToRestore } from '../drift/baseline.ts';
 import { needsForceUpdate } from '../health/health.ts';
-import {
-  attemptOf,
-  deploying,
-  hasDesiredVersion,
-  isRetryRequested,
-  type StackPlan,
-  type StackSituation,
-} from '../stack-plan.ts';
+import { deploying, hasDesiredVersion, isRetryRequested, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { isScaleUpOnly } from './pins.ts';
+import { attemptOf } from './progress.ts';
 
 /**
  * Builds the step that submits services to Docker, unless that could lose data. A pin is a placement constraint that

@@ -10,7 +10,8 @@ import { releasesOf } from '../rollback/release-list.ts';
 import { currentRelease } from '../rollback/releases.ts';
 import { upstreamsOf } from '../rollback/rollback-routes.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
-import { attemptOf, hasDesiredVersion, hasSafeDefaults } from '../stack-plan.ts';
+import { hasDesiredVersion, hasSafeDefaults } from '../stack-plan.ts';
+import { phaseOf } from './progress.ts';
 
 /**
  * What the record says about a deployment: its phase, its changes and its result. See deployment.ts for the phases. A
@@ -108,18 +109,6 @@ export function splitAtRollback(record: StackRecord, { services: included }: Rol
     inside: { ...record, deployment: { ...record.deployment, services } },
     outside: Object.fromEntries(outside),
   };
-}
-
-/**
- * Derives the deployment's phase from the fields that the previous phase has written to the stack's record. skep 0.7
- * stored only these fields, and no phase.
- */
-export function phaseOf(stack: StackSituation, record: StackRecord, deployment: DeploymentRecord): Phase {
-  if (record.hash !== stack.desired.hash) return attemptOf(stack, record) ? 'submit' : 'check';
-  const release = currentRelease(stack, record);
-  if (!release) return record.isClean ? 'done' : 'settle';
-  const isUndecided = !deployment.failure && Object.values(deployment.services).some(({ failure }) => failure);
-  return isUndecided || stack.situation.now <= watchOf(stack, release, deployment).endsAt ? 'watch' : 'done';
 }
 
 /** Records the state of each one-shot job that the deployment has submitted. A recorded completion is final. */

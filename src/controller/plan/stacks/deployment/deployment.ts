@@ -20,8 +20,9 @@ import {
 } from '../stack-plan.ts';
 import { withRestoreGate } from './awaiting-data.ts';
 import { evaluateDeployedStack, renewLogin } from './deployed.ts';
-import { deploymentOf, phaseOf, withJobResults, withResult } from './deployment-record.ts';
+import { deploymentOf, withJobResults, withResult } from './deployment-record.ts';
 import { evaluatePendingDeployment, servicesToRetry } from './pending.ts';
+import { historyOf, phaseOf } from './progress.ts';
 
 /**
  * A deployment is a state machine: `check` changes nothing yet, `submit` sends the services to Docker, `settle` waits
@@ -96,23 +97,6 @@ function planPhase(
     case 'done':
       return withCurrentOutage(stack, withGateAndHistory(evaluateSubmitted(stack, record, earlierStacks)));
   }
-}
-
-/**
- * The fields of a stack's record that outlast a deployment. They are copied into each new record, so the phases that
- * write one need not know them.
- */
-function historyOf(record: Partial<StackRecord> = {}): Partial<StackRecord> {
-  const fields = [
-    'releases',
-    'olderReleases',
-    'droppedImages',
-    'rollbackRequest',
-    'failedVersions',
-    'jobBackups',
-    'jobRuns',
-  ] as const;
-  return Object.fromEntries(fields.flatMap((field) => (record[field] ? [[field, record[field]]] : [])));
 }
 
 /** Drops the recorded pre-deployment check if it was made for other files than those with `hash`. */

@@ -3,7 +3,8 @@ import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { changeOf } from '../../data/change.ts';
 import { hasLocally } from '../../data/users.ts';
-import { attemptOf, hasSafeDefaults, type StackSituation } from '../stack-plan.ts';
+import { hasSafeDefaults, type StackSituation } from '../stack-plan.ts';
+import { attemptOf } from './progress.ts';
 
 /**
  * A wave (the services that are submitted together) waits for Docker's update monitor period of its dependencies, so

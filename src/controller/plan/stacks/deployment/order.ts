@@ -13,9 +13,7 @@ import { evaluateStoppedUpdates, rollbackReasonsOf, untilTimeout } from '../heal
 import { withBackupFirst } from '../jobs/backup-first.ts';
 import { firstFailedJob, firstRunningJob } from '../jobs/one-shot.ts';
 import {
-  attemptOf,
   dependenciesOf,
-  emptyRecord,
   hasDesiredVersion,
   isOrdered,
   retryRequestedAt,
@@ -25,6 +23,7 @@ import {
 import { lastRestoredAt } from './awaiting-data.ts';
 import { deploy } from './deploying.ts';
 import { asDependency, isFreshStack } from './fresh-stack.ts';
+import { attemptOf, emptyRecord } from './progress.ts';
 
 /**
  * With `order: DependsOn`, a deployment runs in waves. Each wave has the queued services whose dependencies, direct or

@@ -9,10 +9,8 @@ import { unhealthyServices } from '../health/old-tasks.ts';
 import { awaitingJobs, hasJobFailed } from '../jobs/one-shot.ts';
 import { commitOf } from '../rollback/releases.ts';
 import {
-  attemptOf,
   backoffKeyOf,
   deploying,
-  hasStarted,
   isOrdered,
   isRetryRequested,
   remainingBackoffMs,
@@ -22,6 +20,7 @@ import {
 } from '../stack-plan.ts';
 import { deploy, isScheduledJobRunning } from './deploying.ts';
 import { deployNextWave, isSubmitted, withRetryQueued } from './order.ts';
+import { attemptOf, hasStarted } from './progress.ts';
 
 /** Takes the outstanding services through their checks to a submission. From then on, deployed.ts evaluates the stack. */
 

@@ -5,7 +5,8 @@ import { isAwaitingRestore } from '../../../../model/policy/pinned-node.ts';
 import type { JobBackup, StackRecord } from '../../../../model/stack-record.ts';
 import { describePhase } from '../../backups/outcome.ts';
 import { isMoveInProgress } from '../../moves/moves.ts';
-import { emptyRecord, REQUEUE_MS, retryRequestedAt, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { emptyRecord } from '../deployment/progress.ts';
+import { REQUEUE_MS, retryRequestedAt, type StackPlan, type StackSituation } from '../stack-plan.ts';
 
 /** A job with `skep.backup-first` is submitted only after a backup of that service. The backup planner reads the request. */
 

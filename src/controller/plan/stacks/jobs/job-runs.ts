@@ -8,11 +8,12 @@ import { filesHashOf } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { attemptOf } from '../deployment/progress.ts';
 import { servicesOf } from '../diff/differences.ts';
 import { releasesOf } from '../rollback/release-list.ts';
 import { mapReleases } from '../rollback/releases.ts';
 import type { DeploymentPlan, StackSituation } from '../stack-plan.ts';
-import { attemptOf, isOrdered } from '../stack-plan.ts';
+import { isOrdered } from '../stack-plan.ts';
 import { withRecordedResult } from './one-shot.ts';
 
 /**

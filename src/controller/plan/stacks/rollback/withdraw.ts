@@ -13,12 +13,12 @@ import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { preservedSettingsOf } from '../deployment/deploying.ts';
 import { withoutInherited } from '../deployment/deployment-record.ts';
 import { MAX_REPORT_DELAY_MS } from '../deployment/pending.ts';
+import { attemptOf } from '../deployment/progress.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { firstHealthProblem } from '../health/health.ts';
 import { withdrawalOf } from '../health/old-tasks.ts';
 import { migrationWaitOf } from '../health/slow-starts.ts';
 import {
-  attemptOf,
   hasDesiredVersion,
   hasSafeDefaults,
   isRetryRequested,
