@@ -135,7 +135,7 @@ const failedVersionSchema = z.object({
 
 /** The persisted state of a deployed stack. */
 export const stackRecordSchema = z.object({
-  /** The hash of the desired deployment that was deployed last. */
+  /** The hash of the desired deployment that was deployed last. Empty before the first, and while `attempt` is submitted. */
   hash: z.string(),
   /** When that hash was deployed, in ms since the epoch. */
   at: z.number(),

@@ -19,7 +19,7 @@ import { baselineDuring, imagesToRestore } from '../drift/baseline.ts';
 import { needsForceUpdate } from '../health/health.ts';
 import { deploying, hasDesiredVersion, isRetryRequested, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { isScaleUpOnly } from './pins.ts';
-import { attemptOf } from './progress.ts';
+import { attemptOf, emptyRecord, reopen } from './progress.ts';
 
 /**
  * Builds the step that submits services to Docker, unless that could lose data. A pin is a placement constraint that
@@ -89,19 +89,16 @@ export function deploy(
     ...(jobs.length > 0 && { jobs: Object.fromEntries(jobs) }),
     why: reason,
   };
-  // The record has no hash until the deployment finishes, so that everything is rechecked after a crash. An operator's
-  // retry request is preserved.
+  // An operator's retry request is preserved.
   const isRetry = previous !== undefined && isRetryRequested(previous, stack);
-  const stackRecord: StackRecord = {
-    hash: '',
-    at: isRetry ? previous.at : situation.now,
-    commit: null,
+  const baseline = {
+    ...emptyRecord(situation),
+    ...(isRetry && { at: previous.at }),
     ...baselineDuring(stack, previous, names, changed, isRetry),
-    isClean: false,
     ...(previous?.images && { images: previous.images }),
-    attempt: attemptOf(stack, previous) ?? { hash: desired.hash, ...(warnings.length > 0 && { warnings }) },
   };
-  const plan = { ...deploying(reason), nextRecord: stackRecord };
+  const attempt = attemptOf(stack, previous) ?? { hash: desired.hash, ...(warnings.length > 0 && { warnings }) };
+  const plan = { ...deploying(reason), nextRecord: reopen(baseline, 'submission', attempt) };
   // A forecast ends with a stack's first step, so that step stands for both.
   if (handOver.stopFirst.length === 0 || situation.facts.isForecast) return { ...plan, steps: [step] };
   const why = `${reason}; another service takes over the volumes of ${handOver.stopFirst.join(', ')}`;

@@ -23,7 +23,7 @@ import {
 import { lastRestoredAt } from './awaiting-data.ts';
 import { deploy } from './deploying.ts';
 import { asDependency, isFreshStack } from './fresh-stack.ts';
-import { attemptOf, emptyRecord } from './progress.ts';
+import { attemptOf, emptyRecord, reopen } from './progress.ts';
 
 /**
  * With `order: DependsOn`, a deployment runs in waves. Each wave has the queued services whose dependencies, direct or
@@ -47,17 +47,15 @@ export function isSubmitted(name: string, stack: StackSituation, record: StackRe
 export function withRetryQueued(stack: StackSituation, record: StackRecord, names: readonly string[]): StackRecord {
   const { queued = [], submitted = {}, ...attempt } = attemptOf(stack, record) ?? { hash: stack.desired.hash };
   return {
-    ...record,
-    hash: '',
+    ...reopen(record, 'retry', {
+      ...attempt,
+      queued: [...new Set([...queued, ...names])],
+      submitted: Object.fromEntries(Object.entries(submitted).filter(([name]) => !names.includes(name))),
+    }),
     askedAt: retryRequestedAt(stack),
     ...(record.mismatches && {
       mismatches: Object.fromEntries(Object.keys(record.mismatches).map((name) => [name, 0])),
     }),
-    attempt: {
-      ...attempt,
-      queued: [...new Set([...queued, ...names])],
-      submitted: Object.fromEntries(Object.entries(submitted).filter(([name]) => !names.includes(name))),
-    },
   };
 }
 

@@ -20,7 +20,7 @@ import {
 } from '../stack-plan.ts';
 import { deploy, isScheduledJobRunning } from './deploying.ts';
 import { deployNextWave, isSubmitted, withRetryQueued } from './order.ts';
-import { attemptOf, hasStarted } from './progress.ts';
+import { attemptOf, emptyRecord, hasStarted, isSubmissionOpen } from './progress.ts';
 
 /** Takes the outstanding services through their checks to a submission. From then on, deployed.ts evaluates the stack. */
 
@@ -114,7 +114,8 @@ function evaluateOutstanding(
  */
 function lastSubmissionOf({ observed: { last }, desired }: StackSituation, record: StackRecord | undefined) {
   // Another controller may have deployed a different version since, in which case the record has that hash.
-  const isDone = record?.hash === '' && last?.kind === 'deploy' && last.hash === desired.hash && last.problem === null;
+  const isDone =
+    isSubmissionOpen(record) && last?.kind === 'deploy' && last.hash === desired.hash && last.problem === null;
   return isDone ? (last.services ?? desired.services.map(({ name }) => name)) : undefined;
 }
 
@@ -178,11 +179,10 @@ function deployedRecordOf(stack: StackSituation, previous: StackRecord | undefin
   const { observed, desired, situation } = stack;
   const notices = [...(attemptOf(stack, previous)?.warnings ?? []), ...(observed.last?.notices ?? [])];
   return {
+    ...emptyRecord(situation),
     hash: desired.hash,
-    at: situation.now,
     commit: commitOf(stack),
     ...baselineAfter(stack, previous),
-    isClean: false,
     ...(desired.followed && { images: desired.followed.images }),
     ...(notices.length > 0 && { notices }),
   };

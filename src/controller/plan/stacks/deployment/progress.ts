@@ -85,3 +85,37 @@ export function historyOf(record: Partial<StackRecord> = {}): Partial<StackRecor
     fields.flatMap((field) => (OUTLASTS_DEPLOYMENT[field] && record[field] ? [[field, record[field]]] : [])),
   );
 }
+
+/**
+ * What each reason for a return to the phase `submit` resets, besides `hash` and `attempt`. `cleanup`: the stack must
+ * become healthy, and be cleaned up, again. `phase`: the stored phase is set too, because the same reconciliation goes on
+ * to choose its planner by that phase. Otherwise `advanceDeployment` derives it before it is read.
+ */
+const RESETS = {
+  /** Services are sent to Docker. Each of the other reasons leads here, unless it finds nothing to send. */
+  submission: { cleanup: true, phase: false },
+  /** `skep retry` queues services of an ordered stack. While they wait, a job whose result is lost stays complete. */
+  retry: { cleanup: false, phase: false },
+  /** An operator runs a completed job again. Nothing has changed while it waits for its backup. */
+  rerun: { cleanup: false, phase: true },
+  /** Withdrawn services get their new version again, whose crashes and routes must be evaluated from the start. */
+  cancelledWithdrawal: { cleanup: true, phase: true },
+  /** A saved release replaces the files, and gets a deployment of its own. */
+  rollback: { cleanup: false, phase: false },
+} as const;
+
+/** Returns the deployment to the phase `submit`. Without a hash, a controller that takes over rechecks every service. */
+export function reopen(record: StackRecord, reason: keyof typeof RESETS, attempt: DeploymentAttempt): StackRecord {
+  const { cleanup, phase } = RESETS[reason];
+  const { deployment } = record;
+  return {
+    ...record,
+    hash: '',
+    attempt,
+    ...(cleanup && { isClean: false }),
+    ...(phase && deployment && { deployment: { ...deployment, phase: 'submit' } }),
+  };
+}
+
+/** Whether no files count as deployed: the stack is new, or its deployment was reopened. */
+export const isSubmissionOpen = (record: StackRecord | undefined): boolean => record?.hash === '';

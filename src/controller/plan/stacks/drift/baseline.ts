@@ -13,6 +13,7 @@ import { LABEL } from '../../../../model/swarm/labels.ts';
 import { digestOf } from '../../../../model/swarm/spec-fields.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { confirmation } from '../../confirmation.ts';
+import { isSubmissionOpen } from '../deployment/progress.ts';
 import {
   declaredImage,
   deployedDigest,
@@ -128,7 +129,7 @@ export function refreshBaseline(stack: StackSituation, stackRecord: StackRecord)
       if (!isConfirmed) continue;
       verified[name] = unverifiedEntry(declared, stack);
       mismatches[name] = 0;
-    } else if (stackRecord.hash !== '' && service.labels[LABEL.deployed] === hash) {
+    } else if (!isSubmissionOpen(stackRecord) && service.labels[LABEL.deployed] === hash) {
       const isVerified = isUnchanged && !(name in mismatches);
       // Without the networks' IDs, a change of networks would pass unnoticed.
       const hasNetworks = previousVerified?.[name]?.networks !== undefined || name in mismatches;

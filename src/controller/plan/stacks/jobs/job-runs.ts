@@ -8,7 +8,7 @@ import { filesHashOf } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
-import { attemptOf } from '../deployment/progress.ts';
+import { attemptOf, reopen } from '../deployment/progress.ts';
 import { servicesOf } from '../diff/differences.ts';
 import { releasesOf } from '../rollback/release-list.ts';
 import { mapReleases } from '../rollback/releases.ts';
@@ -116,11 +116,8 @@ function withQueued(job: ServiceView, stack: StackSituation, { jobBackups = {}, 
   const backedUp = services.find((service) => service.name === name)?.backupFirst;
   const otherBackups = Object.entries(jobBackups).filter(([service]) => service !== backedUp);
   const queued = {
-    ...record,
-    hash: '',
-    ...(record.deployment && { deployment: { ...record.deployment, phase: 'submit' as const } }),
     // An ordered stack records the version itself, when the job's wave starts.
-    attempt: { hash, queued: [name], ...(!isOrdered(stack) && { submitted: { [name]: version } }) },
+    ...reopen(record, 'rerun', { hash, queued: [name], ...(!isOrdered(stack) && { submitted: { [name]: version } }) }),
     ...(otherBackups.length > 0 && { jobBackups: Object.fromEntries(otherBackups) }),
   };
   return mapReleases(queued, (release) =>

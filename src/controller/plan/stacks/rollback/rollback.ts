@@ -13,6 +13,7 @@ import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/st
 import { confirmation } from '../../confirmation.ts';
 import { imageGate, lostImagesOf } from '../checks/image-gate.ts';
 import { splitAtRollback } from '../deployment/deployment-record.ts';
+import { reopen } from '../deployment/progress.ts';
 import { imageDifference, servicePairsOf } from '../diff/comparison.ts';
 import { changedServices } from '../diff/differences.ts';
 import {
@@ -142,7 +143,7 @@ function abandon(record: StackRecord, rollback: Rollback, cause: string): StackP
  * - It changes the image of a service with data: it is held until the operator agrees, because an older image may
  *   misread or damage what a newer one has written. A retry request cancels it instead.
  *
- * Starting clears the stack's hash, so that the release is deployed next. Of the undone deployment, only the services
+ * Starting reopens the deployment, so that the release is deployed next. Of the undone deployment, only the services
  * that a partial rollback omits stay on the record, because they may still be withdrawn.
  */
 function checkAndStart(
@@ -198,11 +199,9 @@ function checkAndStart(
   // Without a hash, it only holds these services until the rollback's own deployment starts.
   const deployment = { hash: '', phase: 'submit', startedAt: situation.now, services } as const;
   const nextRecord: StackRecord = {
-    ...undone,
+    ...reopen(undone, 'rollback', { hash: desired.hash }),
     ...(Object.keys(services).length > 0 && { deployment }),
-    hash: '',
     verified: { ...record.verified, ...Object.fromEntries(digests) },
-    attempt: { hash: desired.hash },
     rollback: { ...rollback, isStarted: true },
   };
   return requeued(`rolling back to ${target}`, nextRecord);

@@ -13,7 +13,7 @@ import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { preservedSettingsOf } from '../deployment/deploying.ts';
 import { withoutInherited } from '../deployment/deployment-record.ts';
 import { MAX_REPORT_DELAY_MS } from '../deployment/pending.ts';
-import { attemptOf } from '../deployment/progress.ts';
+import { attemptOf, reopen } from '../deployment/progress.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { firstHealthProblem } from '../health/health.ts';
 import { withdrawalOf } from '../health/old-tasks.ts';
@@ -118,8 +118,8 @@ export function withWithdrawalsRetried(stack: StackSituation, record: StackRecor
   const { result: _, failure: __, ...deployment } = mapChanges(own, ({ withdrawal, failure, ...change }) => change);
   const attempt = attemptOf(stack, record) ?? { hash: stack.desired.hash };
   // Docker still lists the crashed tasks of the last attempt, which must not count against this one.
-  const reopened = { ...deployment, phase: 'submit', startedAt: stack.situation.now } as const;
-  return { ...withoutFailedRelease(stack, record), hash: '', isClean: false, attempt, deployment: reopened };
+  const restarted = { ...deployment, startedAt: stack.situation.now };
+  return reopen({ ...withoutFailedRelease(stack, record), deployment: restarted }, 'cancelledWithdrawal', attempt);
 }
 
 /**
