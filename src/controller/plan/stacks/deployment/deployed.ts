@@ -25,6 +25,7 @@ import { lastRestoredAt } from './awaiting-data.ts';
 import { deployAtOnce } from './order.ts';
 import { servicesAwaitingPin } from './pinned-nodes.ts';
 import { withUnpinning } from './pins.ts';
+import { isCleanedUp, withCleanupDone } from './progress.ts';
 
 /** How often registry credentials are resent to nodes that cannot pull an image. Registry logins last a few hours. */
 const LOGIN_RENEWAL_MS = 3_600_000;
@@ -50,7 +51,7 @@ export function renewLogin(stack: StackSituation, stackRecord: StackRecord): Sta
   if (!usesRegistryAuth || services.length === 0 || !isDue || observed.inProgress !== null) return null;
   const reason = `nodes have no image for ${services.join(', ')}; sending them the registry credentials from skep's host`;
   return {
-    state: stackRecord.isClean ? 'Degraded' : 'Deploying',
+    state: isCleanedUp(stackRecord) ? 'Degraded' : 'Deploying',
     cause: reason,
     recheckMs: STACK_RECHECK_MS,
     steps: [{ kind: 'renew-login', stack: observed.name, hash: stackRecord.hash, services, why: reason }],
@@ -69,7 +70,7 @@ export function evaluateDeployedStack(stack: StackSituation, previous: StackReco
 /**
  * Plans a stack whose services have all been submitted. Reports the first problem among stopped updates, failed jobs,
  * drift and unhealthy tasks. Once there is none, the cleanup step removes undeclared services and saves the release,
- * and `isClean` records its success.
+ * and its success is recorded.
  */
 function evaluateServices(stack: StackSituation, stackRecord: StackRecord): StackPlan {
   const { observed, desired, liveServices, situation } = stack;
@@ -89,12 +90,12 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   const taskCounts = taskCountsOf(longRunning, situation.swarm);
   const elapsedMs = situation.now - Math.max(stackRecord.at, lastRestoredAt(stack));
   // A global job runs again on every new node, which does not affect a finished deployment.
-  const runningJob = stackRecord.isClean ? null : firstRunningJob(longRunning, stack);
+  const runningJob = isCleanedUp(stackRecord) ? null : firstRunningJob(longRunning, stack);
   const healthProblem = firstHealthProblem(longRunning, stackRecord.at, stack) ?? runningJob;
   if (healthProblem !== null) {
     // Docker sends an event when an update ends. Faster polling would only compete with the new tasks for the CPU.
     const recheckMs = longRunning.some(({ updating }) => updating) ? SLOW_RECHECK_MS : recheckAfter(elapsedMs);
-    if (!stackRecord.isClean) return { ...untilTimeout(healthProblem, elapsedMs, stack), recheckMs };
+    if (!isCleanedUp(stackRecord)) return { ...untilTimeout(healthProblem, elapsedMs, stack), recheckMs };
     if (!longRunning.some(({ deployment }) => deployment?.givenUp))
       return { state: 'Degraded', ...healthProblem, recheckMs };
     const retry = commandStep('', SKEP.retry(situation.record.cluster, `stack/${observed.name}`), ' starts them');
@@ -113,7 +114,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     jobProblem === null
       ? ({ state: 'Healthy', cause: summary } as const)
       : ({ state: 'Degraded', ...jobProblem } as const);
-  if (stackRecord.isClean) return { ...healthy, ...saveInheritedDeployment(stack, stackRecord) };
+  if (isCleanedUp(stackRecord)) return { ...healthy, ...saveInheritedDeployment(stack, stackRecord) };
   const { last, inProgress } = observed;
   const services = undeclaredServicesOf(stack).map(({ name }) => name);
   // A rollback that is extended to more services has the same hash as before.
@@ -121,7 +122,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   const lastCleanup = last?.kind === 'clean-deployment' && last.hash === desired.hash && isCovered ? last : null;
   if (lastCleanup?.problem === null) {
     const notices = [...(stackRecord.notices ?? []), ...(lastCleanup.notices ?? [])];
-    return { ...healthy, nextRecord: { ...stackRecord, ...(notices.length > 0 && { notices }), isClean: true } };
+    return { ...healthy, nextRecord: withCleanupDone({ ...stackRecord, ...(notices.length > 0 && { notices }) }) };
   }
   const dueMs = lastCleanup ? remainingBackoffMs(observed.name, desired.hash, situation) : 0;
   const state = services.length > 0 ? awaitingRemoval(services, lastCleanup?.problem) : healthy;
@@ -197,7 +198,7 @@ const awaitingRemoval = (services: readonly string[], problem?: string): StackPl
 function replaceStaleTasks(stack: StackSituation, services: readonly ServiceView[], record: StackRecord) {
   const { observed, desired, situation } = stack;
   const names = services.flatMap(({ name, deployment }) => (deployment?.hasStalePorts && !deployment.job ? name : []));
-  if (record.isClean || names.length === 0) return null;
+  if (isCleanedUp(record) || names.length === 0) return null;
   const cause = `the tasks of ${names.join(', ')} still have their old ports`;
   return observed.inProgress !== null || remainingBackoffMs(observed.name, desired.hash, situation) > 0
     ? deploying(cause)

@@ -11,7 +11,7 @@ import { currentRelease } from '../rollback/releases.ts';
 import { upstreamsOf } from '../rollback/rollback-routes.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
 import { hasDesiredVersion, hasSafeDefaults } from '../stack-plan.ts';
-import { phaseOf } from './progress.ts';
+import { isCleanedUp, isSuccess, phaseOf } from './progress.ts';
 
 /**
  * What the record says about a deployment: its phase, its changes and its result. See deployment.ts for the phases. A
@@ -39,7 +39,7 @@ export function deploymentOf(stack: StackSituation, record: StackRecord | undefi
     startedAt: isSubmitted ? record.at : situation.now,
     services: { ...changesOf(stack, record), ...inherited },
     ...(downNodes && { downNodes }),
-    ...(isSubmitted && record.isClean && ({ result: 'Succeeded' } as const)),
+    ...(isSubmitted && isCleanedUp(record) && ({ result: 'Succeeded' } as const)),
   } as const;
   return record ? { ...deployment, phase: phaseOf(stack, record, deployment) } : deployment;
 }
@@ -88,7 +88,9 @@ function withServingVersions(stack: StackSituation, record: StackRecord, deploym
     if (!hasDesiredVersion(live, stack))
       return change.serving ? [[live.name, { ...change, ...servingOf(declared, live, stack, record) }]] : [];
     const routes = upstreamsOf(stack).filter(([, { service }]) => service === live.name);
-    return routes.length > 0 && !record.isClean ? [[live.name, { ...change, routes: Object.fromEntries(routes) }]] : [];
+    return routes.length > 0 && !isCleanedUp(record)
+      ? [[live.name, { ...change, routes: Object.fromEntries(routes) }]]
+      : [];
   });
   return { ...deployment, services: { ...deployment.services, ...Object.fromEntries(changes) } };
 }
@@ -136,13 +138,13 @@ export function withResult(
   previousPhase: Phase,
 ): DeploymentRecord {
   const release = nextRecord ? currentRelease(stack, nextRecord) : undefined;
-  const hasBeenHealthy = previous === 'Succeeded' || previous === 'Unknown';
   const result = ((): DeploymentRecord['result'] => {
     if (release?.failure !== undefined) return 'Failed';
     // A repair has a result of its own.
-    if (hasBeenHealthy && deployment.phase === 'submit') return undefined;
+    if (isSuccess(previous) && deployment.phase === 'submit') return undefined;
     const isWatchOver = release && previousPhase === 'watch' && deployment.phase === 'done';
-    if (hasBeenHealthy) return isWatchOver && !watchOf(stack, release, deployment).isComplete ? 'Unknown' : previous;
+    if (isSuccess(previous))
+      return isWatchOver && !watchOf(stack, release, deployment).isComplete ? 'Unknown' : previous;
     if (state === 'Healthy') return 'Succeeded';
     if (previous || state === 'Deploying' || state === 'Waiting') return previous;
     return state === 'RolledBack' ? 'RolledBack' : 'Failed';

@@ -5,6 +5,7 @@ import { isJobLeftBehind } from '../../data/jobs-on-data.ts';
 import { placementOf } from '../../data/placement.ts';
 import { isJob } from '../../drains/placement.ts';
 import type { StackSituation } from '../stack-plan.ts';
+import { isCleanedUp } from './progress.ts';
 
 /**
  * The services to redeploy now in order to pin them to the node with their data:
@@ -15,7 +16,8 @@ import type { StackSituation } from '../stack-plan.ts';
  */
 export function servicesAwaitingPin(stack: StackSituation): readonly string[] {
   const { observed, desired, liveServices, situation } = stack;
-  const isDeploying = situation.record.deployments?.[observed.name]?.isClean === false;
+  const record = situation.record.deployments?.[observed.name];
+  const isDeploying = record !== undefined && !isCleanedUp(record);
   const hasHome = desired.services.some(({ data }) => data?.hasHome);
   const unpinned = desired.services.filter(({ name, data }) => {
     const service = liveServices.find((candidate) => candidate.name === name);

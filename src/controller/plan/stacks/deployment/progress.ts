@@ -1,5 +1,7 @@
-import type { DeploymentRecord } from '../../../../model/deployment.ts';
+import { type DeploymentRecord, isInherited } from '../../../../model/deployment.ts';
 import type { DeploymentAttempt, StackRecord } from '../../../../model/stack-record.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import type { Situation } from '../../situation.ts';
 import { watchOf } from '../health/outages.ts';
 import { currentRelease } from '../rollback/releases.ts';
@@ -119,3 +121,33 @@ export function reopen(record: StackRecord, reason: keyof typeof RESETS, attempt
 
 /** Whether no files count as deployed: the stack is new, or its deployment was reopened. */
 export const isSubmissionOpen = (record: StackRecord | undefined): boolean => record?.hash === '';
+
+/** Whether the stack has been healthy since its last submission, and its cleanup has succeeded. A repair resets this. */
+export const isCleanedUp = (record: StackRecord): boolean => record.isClean;
+
+export const withCleanupDone = (record: StackRecord): StackRecord => ({ ...record, isClean: true });
+
+/** Whether the current files have ever been healthy. Also true before their cleanup has succeeded, and during a repair. */
+export const hasSettled = (stack: StackSituation, record: StackRecord): boolean =>
+  record.isClean || currentRelease(stack, record) !== undefined;
+
+/** Whether the stack was reported as Healthy with this deployment, and the deployment has not failed since. */
+export const isSuccess = (result: DeploymentRecord['result']): boolean =>
+  result === 'Succeeded' || result === 'Unknown';
+
+/**
+ * Whether the recorded deployment, or the one whose watch it has inherited, has been healthy with the service's live
+ * version. No task of the previous version is left then: if old tasks run, they are those of this version, during a
+ * restart or a manual update.
+ */
+export const wasHealthyInDeployment = (
+  { name, labels }: ServiceView,
+  { releases: [latest] = [], deployment, rollback }: StackRecord,
+): boolean =>
+  latest !== undefined &&
+  (latest.hash === (rollback?.from ?? deployment?.hash) || isInherited(deployment?.services[name])) &&
+  latest.services[name] === labels[LABEL.deployed];
+
+/** Whether any healthy deployment had the service's live version. Assumed if skep has recorded no releases. */
+export const wasHealthyInAnyRelease = ({ name, labels }: ServiceView, record: StackRecord | undefined): boolean =>
+  record?.isClean || (record?.releases?.some(({ services }) => services[name] === labels[LABEL.deployed]) ?? true);

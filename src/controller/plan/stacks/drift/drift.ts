@@ -9,6 +9,7 @@ import { REPLICAS_FIELD } from '../../../../model/swarm/spec-fields.ts';
 import type { LiveSituation } from '../../situation.ts';
 import { isScheduledJobRunning } from '../deployment/deploying.ts';
 import { deployNextWave } from '../deployment/order.ts';
+import { isCleanedUp } from '../deployment/progress.ts';
 import { differingFields, isComparable, servicePairsOf } from '../diff/comparison.ts';
 import { declaredStacksOf } from '../diff/differences.ts';
 import {
@@ -120,7 +121,7 @@ export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): 
     const description = describeDrift([...drifted, { name: inherited.description, fields: [], mismatches: 0 }]);
     return { state: 'Drifted', cause: description, drift: report(description, ONLY_REPORTED) };
   }
-  if (drifted.length === 0 || (isUpdating && !stackRecord.isClean))
+  if (drifted.length === 0 || (isUpdating && !isCleanedUp(stackRecord)))
     return (
       inherited && {
         ...inheritedDriftHold(situation.record.cluster, inherited),

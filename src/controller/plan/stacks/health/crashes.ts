@@ -3,6 +3,7 @@ import { RECOVERY_MS } from '../../../../model/service/failure.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { hasSettled } from '../deployment/progress.ts';
 import { isJobRunning } from '../jobs/one-shot.ts';
 import { currentRelease } from '../rollback/releases.ts';
 import {
@@ -136,7 +137,7 @@ export function evaluateCrashes(
   stack: StackSituation,
   record: StackRecord,
 ): StackPlan | null {
-  const verdicts = record.isClean || currentRelease(stack, record) ? [] : crashVerdictsOf(services, stack, record);
+  const verdicts = hasSettled(stack, record) ? [] : crashVerdictsOf(services, stack, record);
   if (verdicts.length === 0) return null;
   const plan = deploying(verdicts.map(({ cause }) => cause).join(', and '));
   return verdicts.some(({ isDecided }) => isDecided)

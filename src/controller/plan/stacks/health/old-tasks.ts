@@ -1,10 +1,5 @@
 import { declaredUserOf, userOf } from '../../../../model/data/data-users.ts';
-import {
-  type DeploymentRecord,
-  isInherited,
-  type ServiceChangeRecord,
-  type Withdrawal,
-} from '../../../../model/deployment.ts';
+import type { DeploymentRecord, ServiceChangeRecord, Withdrawal } from '../../../../model/deployment.ts';
 import { withDigest } from '../../../../model/image-reference.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
@@ -15,6 +10,7 @@ import { LABEL } from '../../../../model/swarm/labels.ts';
 import { REPLICAS_FIELD } from '../../../../model/swarm/spec-fields.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { isJob } from '../../drains/placement.ts';
+import { wasHealthyInDeployment } from '../deployment/progress.ts';
 import { differingFields, isComparable, servicePairsOf } from '../diff/comparison.ts';
 import { hasSafeDefaults, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { isUnderReplicated } from './health.ts';
@@ -24,19 +20,6 @@ import { isUnderReplicated } from './health.ts';
 /** Whether only tasks of the previous version serve, because no new task is healthy yet. False before edition 2. */
 export const runsOnlyOldTasks = (service: ServiceView, stack: StackSituation): boolean =>
   hasSafeDefaults(stack) && service.deployment?.runsOnlyOldTasks === true;
-
-/**
- * Whether the recorded deployment, or the one whose watch it has inherited, has been healthy with the service's live
- * version. No task of the previous version is left then: if old tasks run, they are those of this version, during a
- * restart or a manual update.
- */
-export const hasBeenHealthy = (
-  { name, labels }: ServiceView,
-  { releases: [latest] = [], deployment, rollback }: StackRecord,
-): boolean =>
-  latest !== undefined &&
-  (latest.hash === (rollback?.from ?? deployment?.hash) || isInherited(deployment?.services[name])) &&
-  latest.services[name] === labels[LABEL.deployed];
 
 type Serving = Pick<ServiceChangeRecord, 'serving' | 'servingState'>;
 
@@ -56,7 +39,7 @@ export function servingOf(
   if (runsOnlyOldTasks(service, stack)) {
     const { serving, servingState, withdrawal } = previous;
     const isReturning = withdrawal !== undefined && serving === service.labels[LABEL.deployed];
-    if (isReturning || (record && hasBeenHealthy(service, record))) return {};
+    if (isReturning || (record && wasHealthyInDeployment(service, record))) return {};
     // The version in between may have migrated the data.
     const { mayRestart: _, ...state } = servingState ?? {};
     return { ...(serving && { serving }), ...(servingState && { servingState: state }) };

@@ -4,8 +4,8 @@ import { fromIsoTime } from '../../../../model/iso-time.ts';
 import { withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
 import { routeUrlOf } from '../../../../model/sites/route.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
+import { hasSettled } from '../deployment/progress.ts';
 import { servicePairsOf } from '../diff/comparison.ts';
-import { releasesOf } from '../rollback/release-list.ts';
 import {
   dependenciesOf,
   hasSafeDefaults,
@@ -30,8 +30,7 @@ export function servicesBehind({ service }: { readonly service: string }, { decl
 export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPlan | null {
   const { observed, declared, desired, situation } = stack;
   const { hash, services: changes = {}, passingChecks = [] } = record.deployment ?? {};
-  const hasBeenHealthy = record.isClean || releasesOf(record)[0]?.hash === desired.hash;
-  if (!hasSafeDefaults(stack) || observed.rollback || hash !== desired.hash || hasBeenHealthy) return null;
+  if (!hasSafeDefaults(stack) || observed.rollback || hash !== desired.hash || hasSettled(stack, record)) return null;
   const unchecked = servicePairsOf(stack).flatMap(([{ name, startup, isOneShot, job }, live]) => {
     const change = changes[name];
     return startup || isOneShot || job || !change || change.isNew || change.withdrawal ? [] : live;

@@ -7,6 +7,7 @@ import { isReleased } from '../../../../model/stack-source.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { isJob } from '../../drains/placement.ts';
+import { isCleanedUp } from '../deployment/progress.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
 import { hasDesiredVersion } from '../stack-plan.ts';
 import { explainTaskError, isUnderReplicated, loginAdvice, taskCountsOf } from './health.ts';
@@ -39,7 +40,7 @@ export function rollbackReasonsOf(
     // A requested rollback is drift, unless it ends a deployment whose tasks failed: that one would fail again.
     const { error } = deployment ?? {};
     const isRecent = error && !error.isOfThis && error.at > Math.max(stackRecord.at, situation.now - RECENT_FAILURE_MS);
-    const isDrift = deployment?.isManualRollback && !(stackRecord.isClean ? isRecent : error);
+    const isDrift = deployment?.isManualRollback && !(isCleanedUp(stackRecord) ? isRecent : error);
     const currentReason = deployment?.stopped === 'rolled back' && !isDrift ? (deployment.error?.why ?? '') : undefined;
     const recordedReason = stackRecord.rolledBack?.[name];
     const reason = (recordedReason || currentReason) ?? recordedReason;

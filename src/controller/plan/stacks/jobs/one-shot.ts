@@ -3,9 +3,9 @@ import { SKEP } from '../../../../model/commands.ts';
 import { commandStep, type Diagnosis, diagnosed } from '../../../../model/diagnosis.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { meetsConstraints } from '../../../../model/swarm/constraints.ts';
-import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, occupiesNode } from '../../drains/placement.ts';
+import { wasHealthyInAnyRelease } from '../deployment/progress.ts';
 import { explainTaskError, type HealthContext, loginAdvice } from '../health/health.ts';
 import type { StackPlan } from '../stack-plan.ts';
 import { deploying, isOrdered, type StackSituation } from '../stack-plan.ts';
@@ -18,11 +18,9 @@ import { deploying, isOrdered, type StackSituation } from '../stack-plan.ts';
  * as complete. Any other service is returned unchanged.
  */
 export function withRecordedResult(service: ServiceView, record: StackRecord | undefined): ServiceView {
-  const { name, labels, deployment } = service;
+  const { deployment } = service;
   if (deployment?.job?.state !== 'lost') return service;
-  const hasCompleted =
-    record?.isClean || (record?.releases?.some(({ services }) => services[name] === labels[LABEL.deployed]) ?? true);
-  const result = hasCompleted
+  const result = wasHealthyInAnyRelease(service, record)
     ? ({ state: 'complete' } as const)
     : ({ state: 'failed', why: 'Docker has lost its result, as when its node is removed' } as const);
   return { ...service, deployment: { ...deployment, job: { ...deployment.job, ...result } } };

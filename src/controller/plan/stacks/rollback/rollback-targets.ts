@@ -8,7 +8,8 @@ import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/st
 import type { RollbackTarget, ServiceStep } from '../../../../model/status/rollback-status.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
-import { hasBeenHealthy, runsOnlyOldTasks, withdrawalOf } from '../health/old-tasks.ts';
+import { wasHealthyInDeployment } from '../deployment/progress.ts';
+import { runsOnlyOldTasks, withdrawalOf } from '../health/old-tasks.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
 import { changedSince, isMigration, jobsRunSince, targetsOf } from './releases.ts';
 import { routeChangesOf } from './rollback-routes.ts';
@@ -65,7 +66,7 @@ export function targetOf(release: HealthyRelease, stack: StackSituation, record:
       const refusal = majorVersionRefusal(service, image, stack);
       const isWithdrawal =
         runsOnlyOldTasks(service, stack) &&
-        !hasBeenHealthy(service, record) &&
+        !wasHealthyInDeployment(service, record) &&
         record.deployment?.services[service.name]?.serving === version;
       return {
         ...withRisks(step, version),

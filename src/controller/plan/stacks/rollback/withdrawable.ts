@@ -14,10 +14,11 @@ import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { obstacleOf } from '../deployment/order.ts';
+import { wasHealthyInDeployment } from '../deployment/progress.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { crashVerdictsOf } from '../health/crashes.ts';
 import { explainTaskError } from '../health/health.ts';
-import { hasBeenHealthy, runsOnlyOldTasks } from '../health/old-tasks.ts';
+import { runsOnlyOldTasks } from '../health/old-tasks.ts';
 import { outageExplaining, watchOf } from '../health/outages.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
 import { withSlowStarts } from '../health/slow-starts.ts';
@@ -49,7 +50,7 @@ export function withoutReplacedVersions(stack: StackSituation, record: Recorded)
     if (!service || !serving) return change;
     if (service.labels[LABEL.deployed] === serving) return isDone && !withdrawal ? forgotten : change;
     const isCrashing = crashVerdictsOf([service], stack, record).length > 0;
-    if (isDone || hasBeenHealthy(service, record)) {
+    if (isDone || wasHealthyInDeployment(service, record)) {
       if (record.rollback || removesServer(stack, record)) return forgotten;
       if (isCrashing) return change;
       return isDone ? forgotten : watched;
@@ -120,7 +121,7 @@ export function mayWithdraw(service: ServiceView, stack: StackSituation, record:
   const change = record.deployment.services[service.name] ?? {};
   const { name, image = '', deployment } = service;
   const { mayRestart, image: oldImage } = change.servingState ?? {};
-  if (!hasBeenHealthy(service, record) && hasItsOldTasks(service, change, stack)) return true;
+  if (!wasHealthyInDeployment(service, record) && hasItsOldTasks(service, change, stack)) return true;
   if (!mayRestart || stack.declared.onFailure !== 'Rollback') return false;
   // Without an order, a job runs beside the new version, when the old one has already stopped.
   const completedJobs = Object.entries(record.deployment.services).flatMap(([other, { job }]) =>
@@ -147,7 +148,7 @@ export function failureOf(service: ServiceView, stack: StackSituation, record: R
   const { deployment } = record;
   const { now, swarm } = stack.situation;
   // After the stack has been healthy, only crashes count. A failed HTTP check names no service.
-  if (hasBeenHealthy(service, record))
+  if (wasHealthyInDeployment(service, record))
     return crashVerdictsOf([service], stack, record).find(({ isDecided }) => isDecided)?.cause;
   if (!deployment.services[name]?.failure && outageExplaining({ service: name, at: now }, deployment, swarm))
     return undefined;
