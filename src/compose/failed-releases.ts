@@ -46,6 +46,8 @@ export interface LiveStack {
   /** The scripts that have run to completion. */
   readonly finished: readonly string[];
   readonly down: readonly string[];
+  /** Those that are between two crashes. */
+  readonly crashing?: readonly string[];
   /** Services were withdrawn or rolled back, so they have older versions than the previous files. */
   readonly isRolledBack: boolean;
 }
@@ -166,10 +168,13 @@ const waitsFor = (key: string, other: string, { file, stack }: Release): boolean
 function restartOf(release: Release, jobs: readonly string[]): FailedRelease {
   const { key, file, stack, previous, live } = release;
   const risks = risksOf(release, jobs);
-  const { mounts, database, restoresSecret, mayHaveMigrated, migrationJob } = risks;
+  const { mounts, database, restoresSecret, databaseSetting, mayHaveMigrated, migrationJob } = risks;
   const userIn = (files: StackFile) => userOf(serviceFactsOf(stack.name, key, files));
   const changes = [
     ...(restoresSecret ? ['this release changes one of its secrets'] : []),
+    ...(databaseSetting && !restoresSecret
+      ? [`this release changes ${databaseSetting}, which may select its database`]
+      : []),
     ...(previous && !hasSameMounts(userIn(previous), userIn(file))
       ? ['this release changes its mounts or its placement']
       : []),
@@ -177,6 +182,7 @@ function restartOf(release: Release, jobs: readonly string[]): FailedRelease {
   const causes = [
     ...(stack.onFailure === 'Rollback' ? [] : ["the stack's entry does not have onFailure: Rollback"]),
     ...(previous && live?.down.includes(key) ? ['its present version is not running'] : []),
+    ...(previous && live?.crashing?.includes(key) ? ['its present version keeps crashing'] : []),
     ...(mounts.length > 0 ? [describeMounts(mounts, serviceFactsOf(stack.name, key, file), stack)] : changes),
     ...(database ? [describeMigration(release, risks, jobs)] : []),
   ];

@@ -48,7 +48,8 @@ export function settingsOf(stack: string, key: string, file: StackFile): Service
       name,
       {
         digest: digestOf(value ?? null),
-        isSecret: isSecret(name, value),
+        // .NET and Java write names such as `Stripe__SecretKey`.
+        isSecret: isSecret(name, value) || SECRET_SETTING.test(name.replace(/([a-z])([A-Z])/g, '$1_$2')),
         ...(namesDatabase(name, value) && { namesDatabase: true }),
         ...(name === 'volumes' && hasVersionedData && { hasVersionedData }),
       },

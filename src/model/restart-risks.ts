@@ -46,6 +46,8 @@ export interface RestartRisks extends MigrationRisk {
   readonly database: string | undefined;
   /** The newer version may have rotated or removed a secret because it had leaked. */
   readonly restoresSecret: boolean;
+  /** See `changedDatabaseSetting`. */
+  readonly databaseSetting: string | undefined;
 }
 
 /** The sources that the service writes, and whose contents matter. */
@@ -101,6 +103,7 @@ export function restartRisksOf(service: Service | undefined, context: RestartCon
     mounts: service ? versionedMountsOf(userOf(service)) : [],
     database: migration.mayHaveMigrated ? databaseOf(context) : undefined,
     restoresSecret: hasOlderSecret(settings),
+    databaseSetting: changedDatabaseSetting(settings),
   };
 }
 
@@ -108,6 +111,14 @@ const hasOlderSecret = ({ older, newer }: RestartContext['settings']): boolean =
   !older ||
   !newer ||
   Object.entries(older).some(([name, { digest, isSecret }]) => isSecret && newer[name]?.digest !== digest);
+
+/** A setting with which the older version may use another database, which lacks the rows that were written since. */
+export function changedDatabaseSetting({ older, newer }: RestartContext['settings']): string | undefined {
+  if (!older || !newer) return undefined;
+  return [...Object.entries(older), ...Object.entries(newer)].find(
+    ([name, { namesDatabase }]) => namesDatabase && older[name]?.digest !== newer[name]?.digest,
+  )?.[0];
+}
 
 /** Their official images have no database client, and run no application code. */
 const PROXY_IMAGES = ['nginx', 'nginxinc/nginx-unprivileged', 'caddy', 'traefik', 'haproxy'];

@@ -27,7 +27,7 @@ export function risksOf({ steps, jobs = [] }: Pick<RollbackTarget, 'steps'> & Pa
     ),
     ...clause(
       namesOf(steps.filter(({ restoresSecret }) => restoresSecret)),
-      (names) => `${names} may get an older secret`,
+      (names) => `${names} may get an older secret or database setting`,
     ),
   ];
 }

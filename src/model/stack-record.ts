@@ -53,6 +53,8 @@ const releaseSchema = z.object({
   backups: optional(z.record(z.string(), snapshotRefSchema)),
   /** Host → the Docker service and the port to which its route led. */
   routes: optional(z.record(z.string(), z.object({ service: z.string(), port: z.int() }))),
+  /** Its services that kept crashing when they were replaced. Only an operator returns them to this release. */
+  crashing: optional(z.array(z.string())),
   /** How it failed afterwards. skep never rolls back to such a release. */
   failure: optional(z.string()),
 });

@@ -3,8 +3,10 @@ import type { LiveStack } from '../../compose/failed-releases.ts';
 import type { StackFile } from '../../compose/stack-file.ts';
 import { isJob } from '../../compose/translate/update-order.ts';
 import { describeReleases, describeUnrestarted } from '../../compose/update-gaps.ts';
+import { composeKeyOf } from '../../model/compose-key.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import { isSameJson } from '../../model/same-json.ts';
+import { crashLoopsOf } from '../../model/status/health.ts';
 import type { ServiceStatus } from '../../model/status/service-status.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import type { StackPreview } from '../../operations/deploy/preview.ts';
@@ -21,6 +23,9 @@ export function describeGaps(
   const { lateFailure, rollback } = status?.status.stacks?.find(({ name }) => name === stack.name) ?? {};
   const live = {
     ...idleServicesOf(stack.name, previous?.file, status?.status.services),
+    crashing: (status ? crashLoopsOf(status.status) : []).flatMap((service) =>
+      service.stack === stack.name && !service.isHanging ? composeKeyOf(service.name, stack.name) : [],
+    ),
     isRolledBack: Boolean(rollback),
   };
   const describe: typeof describeReleases = (entry, file, before) => [

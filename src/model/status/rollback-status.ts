@@ -17,7 +17,9 @@ const serviceStepsSchema = z.array(
       .optional()
       .describe('The names of the variables, secrets, files and other settings that change; if absent: unknown'),
     isWithdrawal: flag('Tasks of that version still run; if absent: none does'),
-    restoresSecret: flag('In edition 2: it may get an older secret, which is a risk; if absent: it does not'),
+    restoresSecret: flag(
+      'In edition 2: it may get an older secret or database setting, which is a risk; if absent: it does not',
+    ),
     database: z
       .string()
       .optional()

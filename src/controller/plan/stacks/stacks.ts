@@ -26,6 +26,7 @@ import { withEventsSince } from './rollback/releases.ts';
 import { evaluateRollback } from './rollback/rollback.ts';
 import { afterRollback, applyRollbackRequest } from './rollback/rollback-requests.ts';
 import { withWithdrawals, withWithdrawalsInRollback } from './rollback/withdraw.ts';
+import { withCrashingVersions } from './rollback/worse-versions.ts';
 import { backoffKeyOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './stack-plan.ts';
 
 /** The steps and states of a cluster's stacks. */
@@ -180,7 +181,7 @@ function evaluateStack(
   const hold = isRolledBack ? null : undoneReleaseHold(stack, recorded);
   if (hold) return hold;
   const current = isRolledBack ? withUndoneRelease(stack, recorded) : afterRollback(recorded);
-  const updated = withEventsSince(stack, withBackupResults(stack, current));
+  const updated = withCrashingVersions(stack, withEventsSince(stack, withBackupResults(stack, current)));
   const requested = applyRollbackRequest(stack, updated);
   if ('plan' in requested) return requested.plan;
   const { record } = requested;

@@ -456,24 +456,24 @@ describe('a compose stack', () => {
     });
 
     it('is no longer a healthy release after two crashes within the watch period', () => {
-      const failed = plan(crashing(START - 20_000, START - 5_000));
+      const failed = plan(crashing(START - 30_000, START - 5_000));
       expect(failed.states).toMatchObject([
         { state: 'Degraded', lateFailure: 'tasks of shop_web crashed after the deployment' },
       ]);
       expect(failed.because).toContain('the last healthy deployment (commit h1abcdef), run skep rollback demo shop');
       expect(plan(crashing(START - 5_000)).state).toBe('Healthy');
       expect(plan(crashing(START - 58_000, START - 55_000)).state, 'before it was healthy').toBe('Healthy');
-      expect(plan({ ...crashing(START - 20_000, START - 5_000), stack: { watch: '10s' } }).state).toBe('Healthy');
+      expect(plan({ ...crashing(START - 30_000, START - 5_000), stack: { watch: '10s' } }).state).toBe('Healthy');
     });
 
     it('is rolled back if the spec asks for that', () => {
       const { stackRecord: next } = plan({
-        ...crashing(START - 20_000, START - 5_000),
+        ...crashing(START - 30_000, START - 5_000),
         stack: { onFailure: 'Rollback' },
       });
       expect(next?.rollback).toMatchObject({ from: 'h2', to: 'h1', by: null });
       const services = [
-        aStackService('shop_web', { networkData: ['nfs'] }, { crashedAt: [START - 20_000, START - 5_000] }),
+        aStackService('shop_web', { networkData: ['nfs'] }, { crashedAt: [START - 30_000, START - 5_000] }),
       ];
       expect(plan({ stackRecord, services, stack: { onFailure: 'Rollback' } }).because).toContain('shop_web has data');
     });

@@ -100,9 +100,14 @@ function withLateEvidence(
 ): DeploymentPlan {
   const { deployment, nextRecord } = plan;
   const { endsAt } = watchOf(stack, release, deployment);
-  const evidence = evidenceOf('late', stack, plan).filter(({ at }) => at > release.at && at <= endsAt);
+  // Later crashes show whether those at the end of the watch were one brief fault.
+  const isFollowUp = ({ service, reason }: Evidence): boolean =>
+    reason === 'Crashed' && deployment.services[service]?.failure?.reason === reason;
+  const evidence = evidenceOf('late', stack, plan).filter(
+    (one) => one.at > release.at && (one.at <= endsAt || isFollowUp(one)),
+  );
   const counted = evidence.filter((one) => !outageExplaining(one, deployment, stack.situation.swarm));
-  const burstAt = startOfBurst(stack, deployment, counted);
+  const burstAt = startOfBurst(deployment, counted);
   const hasRecovered = burstAt !== null && stack.situation.now - burstAt >= BURST_PATIENCE_MS;
   const hasEnoughEvidence = !hasRecovered && (counted.length > 1 || counted.some(({ isWeak }) => !isWeak));
   const markedDeployment = withSuspects(deployment, hasEnoughEvidence ? counted : [], stack);
@@ -132,12 +137,11 @@ export function withCurrentOutage(stack: StackSituation, plan: DeploymentPlan): 
 }
 
 /**
- * When the crashes started, if they are so close together that one brief outage of a dependency, which Docker never
- * noticed, can explain them all. Otherwise null.
+ * When the crashes started, if they are so close together that one brief fault, such as a database that drops its
+ * connections, can explain them all. Otherwise null.
  */
-function startOfBurst(stack: StackSituation, { services }: DeploymentRecord, evidence: readonly Evidence[]) {
-  if (evidence.length === 0 || !evidence.every(({ service, isWeak }) => isWeak && mayNeedOtherNode(service, stack)))
-    return null;
+function startOfBurst({ services }: DeploymentRecord, evidence: readonly Evidence[]) {
+  if (evidence.length === 0 || !evidence.every(({ isWeak }) => isWeak)) return null;
   const times = evidence.map(({ at }) => at);
   // Docker retains only the last few tasks of a crash loop.
   const start = Math.min(...times, ...Object.values(services).flatMap(({ failure }) => failure?.at ?? []));

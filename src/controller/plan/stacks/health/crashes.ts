@@ -30,12 +30,13 @@ import {
 
 /**
  * In edition 2, a changed service has failed after two crashes, or after one if Docker does not restart it, at any time
- * from its update to the end of the watch. `model/service/failure.ts` defines a crash.
+ * from its update to the end of the watch, unless one brief fault explains them.
+ * `model/service/failure.ts` defines a crash.
  */
 
 export interface CrashVerdict {
   readonly service: string;
-  /** False while the failure of another node, which Docker has not noticed, may still explain the crashes. */
+  /** False while one brief fault, or a failure of another node that Docker has not noticed, may still explain the crashes. */
   readonly isDecided: boolean;
   /** When skep first saw enough crashes, in ms since the epoch. */
   readonly seenAt: number;
@@ -120,11 +121,11 @@ export function crashVerdictsOf(
     if (times.length < (isGivenUp(service) ? 1 : 2)) return [];
     const seenAt = change.failure?.at ?? now;
     const cause = `tasks of ${name} crashed${failure?.exitCode ? ` with exit code ${failure.exitCode}` : ''}`;
-    if (!mayNeedOtherNode(name, stack)) return { service: name, isDecided: true, seenAt, cause };
     const firstAt = Math.min(seenAt, ...times);
     const isBurst = !isGivenUp(service) && Math.max(...times) - firstAt < UNNOTICED_OUTAGE_MS;
     if (isBurst && now - firstAt >= BURST_PATIENCE_MS) return [];
-    return { service: name, isDecided: !isBurst && now - seenAt >= NODE_DETECTION_MS, seenAt, cause };
+    const mayBeLostNode = mayNeedOtherNode(name, stack) && now - seenAt < NODE_DETECTION_MS;
+    return { service: name, isDecided: !isBurst && !mayBeLostNode, seenAt, cause };
   });
 }
 
@@ -164,4 +165,18 @@ export function awaitSecondCrash(stack: StackSituation, record: StackRecord): St
   return crashed
     ? deploying(`a task of ${crashed.name} has crashed; waiting to see whether the next one keeps running`)
     : null;
+}
+
+/** As long as the default watch, so that an old version is measured like a new one. */
+const RECENT_CRASH_MS = 300_000;
+
+/** Whether the live version has crashed twice recently, and neither a boot nor a brief fault that is over explains that. */
+export function keepsCrashing(service: ServiceView, stack: StackSituation): boolean {
+  const { now } = stack.situation;
+  const { crashedAt = [] } = service.deployment ?? {};
+  const times = crashedAt.filter((at) => now - at < RECENT_CRASH_MS && at > excusedUntil(service, stack));
+  const lastAt = Math.max(...times);
+  return (
+    times.length >= 2 && (lastAt - Math.min(...times) >= UNNOTICED_OUTAGE_MS || now - lastAt < UNNOTICED_OUTAGE_MS)
+  );
 }

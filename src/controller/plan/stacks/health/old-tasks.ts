@@ -12,6 +12,7 @@ import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { isJob } from '../../drains/placement.ts';
 import { wasHealthyInDeployment } from '../deployment/progress.ts';
 import { differingFields, isComparable, servicePairsOf } from '../diff/comparison.ts';
+import { isCrashingVersion } from '../rollback/worse-versions.ts';
 import { hasSafeDefaults, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { isUnderReplicated } from './health.ts';
 
@@ -51,7 +52,10 @@ export function servingOf(
   // A finished script lacks no replica either, but must not run again.
   const isRunning =
     deployment?.stopped !== 'paused' && !deployment?.done && !isUnderReplicated(service, stack.situation.swarm);
-  const mayRestart = isRunning && hasSameMounts(userOf(service), declaredUserOf(stack.observed.name, declared));
+  const mayRestart =
+    isRunning &&
+    !isCrashingVersion(service, stack, record) &&
+    hasSameMounts(userOf(service), declaredUserOf(stack.observed.name, declared));
   const { routes } = (previous.serving === serving ? previous.servingState : previous) ?? {};
   const servingState = {
     ...(routes && { routes }),

@@ -109,10 +109,11 @@ export function evaluateStoppedUpdates(
 function describeWithdrawal({ name, deployment }: ServiceView, { at, why }: Withdrawal, isShort: boolean): string {
   // A task that started much later may have replaced an old one that had kept running.
   const isRestarted = (deployment?.startedAt ?? 0) - at < RESTART_MS && !deployment?.crashedAt?.some((one) => one > at);
+  const isCrashing = (deployment?.crashedAt ?? []).filter((one) => one > at).length > 1;
   const result =
     (deployment?.startedAt ?? 0) <= at
       ? 'the old tasks kept running'
-      : `the previous version ${isRestarted ? 'was restarted' : 'is running'}`;
+      : `the previous version ${isRestarted ? 'was restarted' : isCrashing ? 'crashes too' : 'is running'}`;
   return `skep withdrew the new version of ${name} (${why}), and ${isShort ? 'the previous version lacks tasks' : result}`;
 }
 

@@ -7,6 +7,7 @@ import type { RollbackTarget } from '../../../../model/status/rollback-status.ts
 import { isJob } from '../../drains/placement.ts';
 import { SLOW_RECHECK_MS } from '../../situation.ts';
 import { taskCountsOf } from '../health/health.ts';
+import { watchOf } from '../health/outages.ts';
 import { migrationWaitOf } from '../health/slow-starts.ts';
 import { hasDesiredVersion, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { currentRelease, describeRelease, targetsOf, withLastCommit } from './releases.ts';
@@ -14,6 +15,7 @@ import { startRollback } from './rollback-requests.ts';
 import { withRoutesRecorded } from './rollback-routes.ts';
 import { rollbackStatusOf } from './rollback-targets.ts';
 import { withoutSteps } from './withdraw.ts';
+import { objectionsTo } from './worse-versions.ts';
 
 /**
  * After a failed deployment, rolls the stack back or tells the operator how to. A release is a healthy deployment that
@@ -60,15 +62,15 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
     };
   }
   const why = deployedRelease?.failure ?? deployment?.failure;
-  const isDue = isAutomatic && why !== undefined && !plan.awaitsWithdrawal;
-  if (isDue && risksOf(target).length === 0) {
+  const isDue = isAutomatic && why !== undefined && !plan.awaitsWithdrawal && !hasVerdictExpired(stack, previous);
+  if (isDue && risksOf(target).length + objectionsTo(release, stack).length === 0) {
     const wait = migrationWaitOf(
       target.steps.map(({ service }) => service),
       stack,
       nextRecord,
     );
     if (wait) {
-      const { details, step } = adviceOf(target, describeRelease(release), stack, false);
+      const { details, step } = adviceOf(target, release, stack, false);
       return {
         ...withNextSteps(withDetails(described, `skep rolls back ${wait}`, ...details), step),
         recheckMs: SLOW_RECHECK_MS,
@@ -78,6 +80,13 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
   }
   if (described.state === 'Healthy' || described.state === 'Deploying') return described;
   return withRollbackAdvice(described, manualRollbackOf(stack, plan, release, target, isDue), stack, target);
+}
+
+/** Whether the release had already failed, and its watch is over. It has served since, so only an operator undoes it. */
+function hasVerdictExpired(stack: StackSituation, record: StackRecord): boolean {
+  const release = currentRelease(stack, record);
+  if (release?.failure === undefined || !record.deployment) return false;
+  return stack.situation.now > watchOf(stack, release, record.deployment).endsAt;
 }
 
 interface RollbackAdvice {
@@ -135,7 +144,7 @@ function manualRollbackOf(
       ),
     };
   }
-  const advice = adviceOf(target, describeRelease(release), stack, isDue);
+  const advice = adviceOf(target, release, stack, isDue);
   return { ...advice, details: [...advice.details, ...describeBackups(target)] };
 }
 
@@ -143,13 +152,18 @@ function manualRollbackOf(
  * Tells the operator how to roll back to `release`, with the risks and any service that cannot return.
  * @param isDue skep would have rolled back by itself, if there were no risk
  */
-function adviceOf(target: RollbackTarget, release: string, stack: StackSituation, isDue: boolean): RollbackAdvice {
+function adviceOf(
+  target: RollbackTarget,
+  release: HealthyRelease,
+  stack: StackSituation,
+  isDue: boolean,
+): RollbackAdvice {
   const refusal = refusalOf(target);
   const details = refusal ? [`the whole stack cannot be rolled back, because ${refusal.why}`] : [];
   if (refusal?.others.length === 0) return { details };
-  const risks = risksOf(limitedTo(target, refusal?.others)).join(', and ');
+  const risks = [...risksOf(limitedTo(target, refusal?.others)), ...objectionsTo(release, stack)].join(', and ');
   const command = SKEP.rollback(stack.situation.record.cluster, stack.observed.name, { services: refusal?.others });
-  const goal = `to return ${refusal ? 'the other services ' : ''}to ${release}`;
+  const goal = `to return ${refusal ? 'the other services ' : ''}to ${describeRelease(release)}`;
   if (risks === '') return { details, step: commandStep(`${goal}, run `, command) };
   const step =
     isDue && !refusal

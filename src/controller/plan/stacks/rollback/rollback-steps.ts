@@ -98,11 +98,15 @@ export function withTargetMounts(step: ServiceStep, hash: string, stack: StackSi
 
 /**
  * Marks a rollback step to version `hash` with the two risks that only edition 2 stacks count: it restores an old
- * secret, or the newer version may have migrated a database. Other stacks get the step unchanged.
+ * secret or database setting, or the newer version may have migrated a database. Other stacks get the step unchanged.
  */
 export function withEditionRisks(step: ServiceStep, hash: string, stack: StackSituation): ServiceStep {
   if (!hasSafeDefaults(stack)) return step;
   const hasNewImage = step.action === 'create' || step.to !== step.from;
-  const { database, restoresSecret } = restartRisksIn(step.service, hash, stack, { hasNewImage });
-  return { ...step, ...(restoresSecret && { restoresSecret }), ...(database && { database }) };
+  const { database, restoresSecret, databaseSetting } = restartRisksIn(step.service, hash, stack, { hasNewImage });
+  return {
+    ...step,
+    ...((restoresSecret || databaseSetting) && { restoresSecret: true }),
+    ...(database && { database }),
+  };
 }

@@ -52,7 +52,8 @@ export function withoutReplacedVersions(stack: StackSituation, record: Recorded)
     const isCrashing = crashVerdictsOf([service], stack, record).length > 0;
     if (isDone || wasHealthyInDeployment(service, record)) {
       if (record.rollback || removesServer(stack, record)) return forgotten;
-      if (isCrashing) return change;
+      // Adding `onFailure` after the watch must not act on an old verdict.
+      if (isCrashing && (!isDone || declared.onFailure === 'Rollback')) return change;
       return isDone ? forgotten : watched;
     }
     const isUpdated = !service.updating && service.deployment?.stopped !== 'paused';
@@ -136,7 +137,7 @@ export function mayWithdraw(service: ServiceView, stack: StackSituation, record:
   if (isInherited(change) && startedJobs.length === 0) return true;
   const hasNewImage = oldImage !== withDigest(image, deployment?.spec?.digest);
   const risks = restartRisksIn(name, change.serving ?? '', stack, { hasNewImage, startedJobs, completedJobs });
-  return risks.mounts.length === 0 && risks.database === undefined && !risks.restoresSecret;
+  return risks.mounts.length === 0 && !risks.database && !risks.databaseSetting && !risks.restoresSecret;
 }
 
 /**

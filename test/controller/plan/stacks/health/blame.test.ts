@@ -83,10 +83,11 @@ function aRelease(first: StackRecord, { dependsOn = ['shop_db'], localData = [] 
 }
 
 describe('crashes within the watch', () => {
-  it('fail a release at once if the service depends on nothing', () => {
+  it('fail a release after 20 s if the service depends on nothing', () => {
     const at = aRelease(HEALTHY, { dependsOn: [] });
     expect(at(20, { crashes: [10] }).isRolledBack).toBe(false);
-    expect(at(21, { crashes: [10, 20] })).toMatchObject({
+    expect(at(21, { crashes: [10, 20] }).isRolledBack).toBe(false);
+    expect(at(31, { crashes: [10, 20, 30] })).toMatchObject({
       isRolledBack: true,
       deployment: { result: 'Failed', services: [{ name: 'shop_web', failure: 'Crashed' }] },
     });
@@ -175,7 +176,7 @@ describe('crashes within the watch', () => {
   ] as const)('count only if they were not on a node that was down (%s)', (crashedOn, isRolledBack) => {
     const at = aRelease(HEALTHY, { dependsOn: [] });
     at(10, { downNode: 'spare' });
-    expect(at(60, { crashes: [20, 21], crashedOn }).isRolledBack).toBe(isRolledBack);
+    expect(at(60, { crashes: [20, 41], crashedOn }).isRolledBack).toBe(isRolledBack);
   });
 
   it('leave the result unknown if the outage outlasts the extension', () => {
