@@ -244,6 +244,18 @@ describe('a stack whose controller keeps its release', () => {
     expect((await ana.deploy({ answers: ['n'] })).output).toContain('Production is rolled back from');
   });
 
+  it('refuses to rotate a key with a withdrawn image, but adds a variable', async () => {
+    const { ana, reconcile, released } = await aReleasedTeam();
+    await reconcile(5);
+    await ana.commit('Break it', { 'compose.yaml': composeWith(1, '    deploy: {labels: {skep.simulated: fails}}\n') });
+    await ana.deploy();
+    const send = (name: string) => ana.deploy({ buildMode: 'none', secrets: [name], env: { [name]: 'another-value' } });
+    expect(await send('STRIPE_KEY')).toMatchObject({ code: 1, output: expect.stringContaining('withdrawn image') });
+    expect(released('.env')).toBe(PRODUCTION_ENV);
+    await send('MAIL_KEY');
+    expect(released('.env')).toContain('MAIL_KEY');
+  });
+
   it('needs its secrets named after the controller has lost the release', async () => {
     const { clone, destination, released } = await aReleasedTeam();
     const files = filterFiles((await destination.read())?.pushed?.files ?? {}, (path) => !path.startsWith('releases/'));

@@ -41,8 +41,9 @@ export function earlierDeploymentsOf({ project, status, previous, rendered }: De
 export function assertKeepsRollback(draft: DeployDraft): void {
   const { request, project, builds, status } = draft;
   const rollback = rollbackOf(project.name, status);
-  if (!rollback) return;
   const keepsImages = builds.targets.length === 0 && Object.keys(builds.built).length > 0;
+  if (!rollback && (keepsImages || request.buildMode === 'none')) assertKeepsWithdrawal(draft);
+  if (!rollback) return;
   if (keepsImages && (rollback.cancelSteps?.some(changesImage) ?? true))
     throw new CliError(
       `Stack ${project.name} is rolled back, so a run that builds nothing would bring back the newer images. Run it without --no-build, or end the rollback first: ${SKEP.rollback(request.cluster, project.name, { cancel: true })}\nNothing was written.`,
@@ -58,6 +59,27 @@ export function assertKeepsRollback(draft: DeployDraft): void {
       'Nothing was written.',
     ].join('\n'),
   );
+}
+
+/** After a secret has changed, the controller could not withdraw the image again. Adding a missing secret is harmless. */
+function assertKeepsWithdrawal(draft: DeployDraft): void {
+  const { cancelSteps = [] } =
+    draft.status?.status.stacks?.find(({ name }) => name === draft.project.name)?.rollback ?? {};
+  const withdrawn = cancelSteps.filter((step) => step.hasFailed && changesImage(step)).map(({ service }) => service);
+  if (withdrawn.length > 0 && replacesSecret(draft))
+    throw new CliError(
+      `This run builds nothing, so it would bring back the withdrawn image of ${withdrawn.join(', ')}. It also replaces a secret, so skep could not withdraw that image again. Correct or revert the release, and run this command without --no-build.\nNothing was written.`,
+    );
+}
+
+/** Whether the run sends a file that production already has, or a variable that has a value there. */
+function replacesSecret({ release, running }: DeployDraft): boolean {
+  if (!release || !running) return false;
+  return [...release.chosen, ...release.sentFiles].some(({ path, variables }) => {
+    const stored = running.source.files[relative(running.directory, path)];
+    if (stored === undefined) return false;
+    return variables.length === 0 || variables.some((name) => valuesIn(Buffer.from(stored, 'base64'))?.[name]);
+  });
 }
 
 const changesImage = ({ action, from, to }: ServiceStep): boolean =>
