@@ -4,6 +4,7 @@ import type { ClusterName } from '../model/ids.ts';
 import type { Machine, Observed } from '../model/observed.ts';
 import type { Problem } from '../model/problem.ts';
 import type { ClusterRecord } from '../model/record.ts';
+import { withExpectedExits } from '../model/service/recycling.ts';
 import { withRoutedServers } from '../model/service/stopped-server.ts';
 import type { SwarmView } from '../model/swarm/swarm-view.ts';
 import type { Provider } from '../providers/provider.ts';
@@ -25,7 +26,11 @@ export async function observe(
   const reported: Result<SwarmView | null, Problem> = infrastructure.ok
     ? await provider.swarm.observe(ref, machines, signal)
     : infrastructure;
-  const swarm = reported.ok && reported.value ? ok(withRoutedServers(reported.value, ref.spec.spec.stacks)) : reported;
+  const deployments = record.ok ? record.value?.deployments : undefined;
+  const swarm =
+    reported.ok && reported.value
+      ? ok(withExpectedExits(withRoutedServers(reported.value, ref.spec.spec.stacks), deployments))
+      : reported;
   const recordTable = record.ok && record.value === null && provider.records.table;
   const observed = { cluster: ref.cluster, now: clock.now(), record, infrastructure, swarm, host };
   return recordTable ? { ...observed, recordTable } : observed;

@@ -187,6 +187,8 @@ export const stackRecordSchema = z.object({
   rollbackRequest: optional(z.object({ id: z.string(), refusal: optional(z.string()) })),
   /** Service → a version that failed and was rolled back. */
   failedVersions: optional(z.record(z.string(), failedVersionSchema)),
+  /** Worker whose exits with 0 are no failure → the last version that has shown this. */
+  recycling: optional(z.record(z.string(), z.string())),
   /** One-shot job → its last run. */
   jobRuns: optional(z.record(z.string(), jobRunSchema)),
   /** Service → its last backup before a job. */

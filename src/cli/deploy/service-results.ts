@@ -1,5 +1,6 @@
 import { composeKeyOf } from '../../model/compose-key.ts';
 import { describeImage } from '../../model/image-names.ts';
+import { restingReplicasOf } from '../../model/service/recycling.ts';
 import type { ServiceStatus } from '../../model/status/service-status.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -49,7 +50,10 @@ export function serviceResultsOf(
   const labels = { ...imageLabelsIn(plan), ...imageLabels };
   const names = new Set([...desired.services.map(({ name }) => name), ...planned]);
   return [...names].flatMap((name): ServiceResult | [] => {
-    const live = services.find((service) => service.name === name);
+    const row = services.find((service) => service.name === name);
+    // A worker that is between two of its runs is not down.
+    const view = observedServices(file)?.find((service) => service.name === name);
+    const live = row && { ...row, running: row.running + (view ? restingReplicasOf(view) : 0) };
     const hash = desired.services.find((service) => service.name === name)?.hash;
     const hasFailed = stack?.state !== 'Healthy' && failed.includes(name);
     const isChanged = planned.includes(name) || before.get(name) !== hash;

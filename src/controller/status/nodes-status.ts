@@ -7,6 +7,7 @@ import type { NetworkView } from '../../model/network/watch.ts';
 import type { InfrastructureView, UnmanagedResource } from '../../model/observed.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
+import { restingReplicasOf } from '../../model/service/recycling.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { describeLeaving } from '../../model/swarm/leaving.ts';
@@ -196,7 +197,9 @@ function serviceProblemsOf(swarm: SwarmView | null): Pick<ClusterStatus, 'servic
       return declared > 0 ? [{ name, declared, running }] : [];
     }
     const declared = (replicas ?? 0) - (deployment?.done ?? done);
-    return mode === 'replicated' && running < declared ? [{ name, declared, running }] : [];
+    return mode === 'replicated' && running + restingReplicasOf(service) < declared
+      ? [{ name, declared, running }]
+      : [];
   });
   const pending = swarm.tasks
     .filter((task) => task.desired === 'running' && task.state !== 'running' && task.detail)

@@ -147,11 +147,14 @@ function newerImageNotices({ infrastructure }: Observed, record: ClusterRecord |
 
 function recurringCrashNotices(observed: Observed): Notice[] {
   const { services = [], members = [] } = swarmOf(observed) ?? {};
-  return services.flatMap(({ name, recurringCrash }): Notice[] => {
+  return services.flatMap(({ name, recurringCrash, deployment }): Notice[] => {
     if (!recurringCrash) return [];
     const { message, nextStep } = diagnose(recurringCrash, members);
     const what = `Docker keeps restarting service ${name}: ${message}`;
-    return [{ kind: 'RecurringCrashes', subject: serviceSubject(name), what, ...remediedBy(nextStep) }];
+    const advice = deployment?.recycling?.isExpected
+      ? 'if the worker exits on purpose, mute RecurringCrashes for it: see docs/guides/monitoring.md; otherwise read its log'
+      : nextStep;
+    return [{ kind: 'RecurringCrashes', subject: serviceSubject(name), what, ...remediedBy(advice) }];
   });
 }
 

@@ -68,9 +68,9 @@ function restartsBetween(earlier: Workload | null, later: Workload | null): Read
   if (!earlier || !later) return restarts;
   const gone = tasksOnlyIn(earlier, later);
   const added = tasksOnlyIn(later, earlier);
-  for (const { id, name, mode, version, updating } of later.services) {
+  for (const { id, name, mode, version, updating, deployment } of later.services) {
     const count = Math.min(gone.get(id) ?? 0, added.get(id) ?? 0);
-    if (count === 0 || updating || mode.endsWith('-job')) continue;
+    if (count === 0 || updating || mode.endsWith('-job') || deployment?.recycling?.isExpected) continue;
     const previous = earlier.services.find((service) => service.id === id);
     if (previous?.version === version && !previous.updating) restarts.set(name, count);
   }

@@ -254,6 +254,17 @@ export interface StackFacts {
   readonly crashedAt?: readonly number[];
   /** The ID of the node of each of these crashes. Omitted by older agents. */
   readonly crashedOn?: readonly string[];
+  /** Set if the current version last exited by itself with 0, and Docker restarts it. Known when `crashedAt` is. */
+  readonly recycling?: {
+    /** The replicas that are between such an exit and their next start. */
+    readonly waiting: number;
+    /** True: a task of another version still runs. */
+    readonly hasOldTasks?: true;
+    /** True: these exits are no failure. See `withExpectedExits`. */
+    readonly isExpected?: true;
+    /** True: Docker has paused an update for an expected exit, which `stopped` does not report. */
+    readonly isPaused?: true;
+  };
 }
 
 export interface CleanExit {

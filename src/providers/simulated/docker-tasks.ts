@@ -2,7 +2,7 @@ import type { StackFacts } from '../../model/swarm/swarm-view.ts';
 import type { ApiService, ApiTask, ApiTaskSpec } from '../swarm/api.ts';
 import { type ExitHealth, engineRestartOf } from '../swarm/exit-health.ts';
 import { recentlyStartedServiceIds } from '../swarm/service-failures.ts';
-import { crashesOf, degradedServiceIds, exitFactsOf } from '../swarm/stack-facts.ts';
+import { crashesOf, degradedServiceIds, exitFactsOf, recyclingFactsOf } from '../swarm/stack-facts.ts';
 import { machineOfNode } from './reach.ts';
 import { isDesired, isGlobal, isJob } from './scheduler.ts';
 import { TASK_HISTORY_LIMIT } from './task-attempts.ts';
@@ -40,6 +40,7 @@ export function readExits(
   return {
     ...exitFactsOf(api, isDegraded ? tasks : desired, new Set(nodes.map(({ id }) => id)), health, world.at),
     ...(isUnsettled && crashesOf(api, history, health, world.at)),
+    ...(isUnsettled && recyclingFactsOf(api, tasks, health, world.at)),
   };
 }
 

@@ -109,7 +109,14 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
     if (code === undefined) task.state = isDesired(task) ? 'complete' : 'shutdown';
     else exit(service, task, code);
     if (code) task.crashedAt = world.at;
-    if (code && afterMs < MONITOR_MS && service.update && matchesServiceSpec(task, service)) failUpdate(swarm, service);
+    // Docker also pauses an update for exit code 0.
+    if (
+      (code || service.restart === 'any') &&
+      afterMs < MONITOR_MS &&
+      service.update &&
+      matchesServiceSpec(task, service)
+    )
+      failUpdate(swarm, service);
     if (task.container) task.exitedAt = world.at;
     recordTaskExit(machineOfNode(world, task.node), service, world.at);
   }

@@ -8,6 +8,7 @@ import { withoutPinnedNode } from '../../model/policy/pinned-node.ts';
 import { withoutStopFirst } from '../../model/policy/stop-first.ts';
 import { excludedNodesOf, withSurge } from '../../model/policy/surge.ts';
 import { crashedTasksOf } from '../../model/service/failure.ts';
+import { recyclingOf } from '../../model/service/recycling.ts';
 import { isStartCanceled } from '../../model/service/task-failure.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -300,6 +301,23 @@ export function crashesOf(
     crashedAt: crashes.map(({ changedAt }) => changedAt),
     crashedOn: crashes.map(({ id }) => known.find(({ ID }) => ID === id)?.NodeID ?? ''),
   };
+}
+
+/** Whether the service exits with 0, and is restarted. See `recyclingOf`. */
+export function recyclingFactsOf(
+  service: ApiService,
+  tasks: readonly ApiTask[],
+  health: ExitHealthByTask | null,
+  now: number,
+): Pick<StackFacts, 'recycling'> {
+  const { ID, Spec } = service;
+  const hasCompleted = tasks.some((task) => task.ServiceID === ID && isComplete(task));
+  if (!hasCompleted || isJob(Spec) || restartConditionOf(Spec) !== 'any') return {};
+  return recyclingOf(
+    parseTaskDetails(service, tasks, [], health),
+    ({ id }) => hasHealthCheck(Spec) && !health?.has(id),
+    now,
+  );
 }
 
 /** A node that has just started may be too busy to respond. */

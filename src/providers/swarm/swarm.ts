@@ -24,6 +24,7 @@ import {
   crashesOf,
   degradedServiceIds,
   exitedReplicasOf,
+  recyclingFactsOf,
   stackFactsOf,
   tasksWithUnknownHealth,
 } from './stack-facts.ts';
@@ -173,7 +174,7 @@ async function readSwarmView(
     nodes.flatMap(({ ID, Spec, Status }) => (Spec.Availability === 'active' && Status.State === 'ready' ? [ID] : [])),
   );
   const degraded = { services: suspects, tasks: [...desired, ...history], nodes, now };
-  const unknownHealth = [...new Set([...tasksWithUnknownHealth(services, exited), ...ambiguousExits(degraded)])];
+  const unknownHealth = [...new Set([...tasksWithUnknownHealth(services, history), ...ambiguousExits(degraded)])];
   const [health, hanging] = await Promise.all([
     readExitHealth && unknownHealth.length > 0 ? readExitHealth(unknownHealth, signal) : null,
     readFailingChecks?.(services, desired, signal),
@@ -187,9 +188,12 @@ async function readSwarmView(
       ...(hanging?.has(service.ID) && { isHanging: true as const }),
     };
     const deployment = stackFactsOf(service, desired, exited, schedulableNodes, health, now);
-    const crashes = unsettled.has(service.ID) && crashesOf(service, history, health, now);
+    const exits = unsettled.has(service.ID) && {
+      ...crashesOf(service, history, health, now),
+      ...recyclingFactsOf(service, degraded.tasks, health, now),
+    };
     if (deployment)
-      return { ...view, deployment: { ...deployment, ...crashes, ...updateFactsOf(service, desired, readPorts) } };
+      return { ...view, deployment: { ...deployment, ...exits, ...updateFactsOf(service, desired, readPorts) } };
     return { ...view, ...exitedReplicasOf(service, [...desired, ...exited], schedulableNodes) };
   });
   const stateBytes = await stateSizeOf(engine, { nodes, services, tasks: desired }, signal);

@@ -18,6 +18,7 @@ import { advanceDeployment } from './deployment/deployment.ts';
 import { deploymentStatusOf } from './deployment/deployment-record.ts';
 import { servicesOf } from './diff/differences.ts';
 import { taskCountsOf } from './health/health.ts';
+import { withRecyclingWorkers } from './health/recycling-workers.ts';
 import { withBackupResults } from './jobs/backup-first.ts';
 import { withRecordedResult } from './jobs/one-shot.ts';
 import { evaluateRemovedStack } from './removed.ts';
@@ -182,7 +183,7 @@ function evaluateStack(
   if (hold) return hold;
   const current = isRolledBack ? withUndoneRelease(stack, recorded) : afterRollback(recorded);
   const updated = withCrashingVersions(stack, withEventsSince(stack, withBackupResults(stack, current)));
-  const requested = applyRollbackRequest(stack, updated);
+  const requested = applyRollbackRequest(stack, withRecyclingWorkers(stack, updated));
   if ('plan' in requested) return requested.plan;
   const { record } = requested;
   if (record.rollback)

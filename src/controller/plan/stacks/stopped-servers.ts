@@ -52,10 +52,22 @@ export function planStoppedServers(situation: Situation, otherSteps: readonly St
       : !awaitsPrerequisites(service, declared, observed, situation);
   });
   return {
-    steps: due.map(stepOf),
+    steps: [...due.map(stepOf), ...resumeWorkerUpdates(situation, otherSteps)],
     corrected: due.map(subjectOf),
     requeueAfterMs: stopped.length > 0 ? STACK_RECHECK_MS : null,
   };
+}
+
+/** Resumes the updates that Docker has paused for an expected exit. Each pause follows a new task, so this needs no backoff. */
+function resumeWorkerUpdates(situation: LiveSituation, otherSteps: readonly Step[]): readonly Step[] {
+  if (traitsOf(situation.desired.spec).isObservedThroughAgents) return [];
+  return situation.swarm.services.flatMap((service): readonly Step[] => {
+    const { id, name, version, labels, deployment } = service;
+    const stack = deployment?.recycling?.isPaused && situation.stacks.find((one) => one.name === labels[STACK_LABEL]);
+    if (!stack || isBeingChanged({ ...service, updating: false }, stack, situation, otherSteps)) return [];
+    const why = 'Docker paused it, although the worker exits on purpose';
+    return [{ kind: 'place-service', service: id, name, version, to: {}, why }];
+  });
 }
 
 /** An update that changes nothing resumes a paused one, and replaces no task that has already been restarted. */

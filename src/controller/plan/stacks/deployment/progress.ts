@@ -58,6 +58,7 @@ const OUTLASTS_DEPLOYMENT: Readonly<Record<keyof StackRecord, boolean>> = {
   failedVersions: true,
   jobBackups: true,
   jobRuns: true,
+  recycling: true,
   hash: false,
   at: false,
   commit: false,

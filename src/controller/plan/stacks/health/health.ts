@@ -13,6 +13,7 @@ import { pinOf } from '../../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
 import { startEmptyStep } from '../../../../model/problems/lost-data-node.ts';
 import { PULL_DENIED, REGISTRY_UNREACHABLE, TAG_MISSING } from '../../../../model/service/image-errors.ts';
+import { restingReplicasOf } from '../../../../model/service/recycling.ts';
 import { SHIPPED_IMAGE_HOST } from '../../../../model/shipped-images.ts';
 import type { ServiceView, SwarmView, TaskView } from '../../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, isJob, occupiesNode } from '../../drains/placement.ts';
@@ -217,8 +218,8 @@ export function taskCountsOf(
     }
     const { done = 0, givenUp = 0 } = service.deployment ?? {};
     const restarting = tasks.filter((task) => task.serviceId === service.id && task.desired === 'ready').length;
-    const count =
-      service.replicas === null ? desiredTasks.length + restarting + givenUp : Math.max(0, service.replicas - done);
+    const replicas = service.replicas === null ? desiredTasks.length + restarting + givenUp : service.replicas - done;
+    const count = Math.max(0, replicas - restingReplicasOf(service));
     declared += count;
     running += Math.min(runningCount, count);
   }

@@ -111,7 +111,7 @@ function describeWithdrawal({ name, deployment }: ServiceView, { at, why }: With
   const isRestarted = (deployment?.startedAt ?? 0) - at < RESTART_MS && !deployment?.crashedAt?.some((one) => one > at);
   const isCrashing = (deployment?.crashedAt ?? []).filter((one) => one > at).length > 1;
   const result =
-    (deployment?.startedAt ?? 0) <= at
+    (deployment?.startedAt ?? 0) <= at && !deployment?.recycling
       ? 'the old tasks kept running'
       : `the previous version ${isRestarted ? 'was restarted' : isCrashing ? 'crashes too' : 'is running'}`;
   return `skep withdrew the new version of ${name} (${why}), and ${isShort ? 'the previous version lacks tasks' : result}`;
