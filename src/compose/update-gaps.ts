@@ -104,8 +104,7 @@ function describeFailure(
   late: FailedRelease,
   { watch = DEFAULT_WATCH }: StackDeclaration,
 ): string {
-  if (late.outcome === 'Restart')
-    return `if a release leaves it down, or keeps crashing within ${watch}, ${describeRestart(late)}`;
+  if (late.outcome === 'Restart') return `if a release fails within ${watch}, ${describeRestart(late)}`;
   const stays = `${STAYS_DOWN}, because ${late.because}`;
   return early.outcome === 'Restart'
     ? `if it fails to start, ${describeRestart(early)}; after that, ${stays}`

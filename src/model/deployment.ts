@@ -58,7 +58,16 @@ const serviceChangeSchema = z.object({
   /** Set once Docker has this version of a one-shot job. */
   job: optional(z.enum(JOB_RESULTS)),
   /** The evidence against the service, and when skep first saw it. It is provisional until the deployment has a `failure`. */
-  failure: optional(z.object({ reason: z.enum(FAILURE_REASONS), at: z.number() })),
+  failure: optional(
+    z.object({
+      reason: z.enum(FAILURE_REASONS),
+      at: z.number(),
+      /** True: an HTTP check has failed the deployment, but it does not point at this service. */
+      isBystander: flag,
+      /** Describes the errors of an HTTP check for which the service is to be withdrawn. */
+      serverErrors: optional(z.string()),
+    }),
+  ),
   /** The last outage of something that the service needs. Its failures until the end of it prove nothing. */
   outage: optional(z.object({ cause: z.string(), endedAt: optional(z.number()) })),
 });

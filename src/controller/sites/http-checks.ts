@@ -147,7 +147,7 @@ async function checkOnce(
 ): Promise<HttpCheck> {
   const checkedAt = isoTime(clock.now());
   const startedAt = clock.monotonic();
-  const { responseMs: _, upstream: __, certificateFault: ___, ...rest } = before;
+  const { responseMs: _, upstream: __, certificateFault: ___, serverErrorsSince = checkedAt, ...rest } = before;
   const inState = (state: HttpCheck['state'], because: string): HttpCheck => ({
     ...rest,
     state,
@@ -171,6 +171,7 @@ async function checkOnce(
       responseMs: Math.round(clock.monotonic() - startedAt),
       ...((status === 502 || expectsTls) && target.upstream !== undefined && { upstream: target.upstream }),
       ...(expected === null && !fault && { passedAt: checkedAt }),
+      ...(expected !== null && isServerError(status) && { serverErrorsSince }),
       ...(served && { certificateValidFrom: isoTime(served.validFrom) }),
       ...(certificateExpiresAt !== undefined && { certificateExpiresAt: isoTime(certificateExpiresAt) }),
     };
@@ -178,6 +179,9 @@ async function checkOnce(
     return inState('Unreachable', `the controller cannot reach it: ${describeRequestError(error)}`);
   }
 }
+
+/** 503 may be a maintenance page. A CDN reports faults of DNS, certificates and connections with 520 and above. */
+const isServerError = (status: number): boolean => status >= 500 && status < 520 && status !== 503;
 
 function certificateFaultOf({ validTo, isForHost }: NonNullable<ProbeResponse['served']>, now: number): string | null {
   if (!isForHost) return 'clients refuse its certificate, which is for another host';

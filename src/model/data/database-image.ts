@@ -41,3 +41,6 @@ const REPLICATING_IMAGE =
   /\/((cp-)?(kafka|zookeeper)|rabbitmq|nats|redpanda|etcd|consul|(elastic|open)search|cassandra|scylla|cockroach|clickhouse(-server)?|minio)$/;
 
 export const isReplicatingImage = (image: string): boolean => REPLICATING_IMAGE.test(`/${splitImage(image).name}`);
+
+/** Caches without files, which the other lists therefore omit. */
+export const isCacheImage = (image: string): boolean => /\/(memcached|dragonfly)$/.test(`/${splitImage(image).name}`);

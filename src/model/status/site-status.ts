@@ -21,6 +21,9 @@ export const httpCheckStatusSchema = z.strictObject({
   since: time('When the state last changed'),
   checkedAt: time('When the last request started; if absent: none has finished').optional(),
   passedAt: time('When the last request that passed started; if absent: none is known').optional(),
+  serverErrorsSince: time(
+    'Since when every response has been a server error other than 503; if absent: the last one was not',
+  ).optional(),
   responseMs: z.int().optional().describe('Time until the response headers arrived, ms; if absent: no response'),
   certificateFault: z
     .literal(true)

@@ -159,7 +159,7 @@ export function deploymentStatusOf(deployment: DeploymentRecord, outage: string 
     const facts = {
       ...(image && isChangedBy(deployment, name) && { image }),
       ...(job && { job }),
-      ...(failure && deployment.failure !== undefined && { failure: failure.reason }),
+      ...(failure && !failure.isBystander && deployment.failure !== undefined && { failure: failure.reason }),
     };
     return Object.keys(facts).length > 0 ? { name, ...facts } : [];
   });

@@ -8,6 +8,7 @@ import { withCurrentOutage, withEarlyFailure, withLateFailure } from '../health/
 import { withCheckVerdict, withPassingChecks } from '../health/http-checks.ts';
 import { withInheritedCrashes, withInheritedFailures } from '../health/inherited-watches.ts';
 import { withOutages } from '../health/outages.ts';
+import { withCheckCulprits } from '../health/server-errors.ts';
 import { withSlowStarts } from '../health/slow-starts.ts';
 import { withForcedReruns, withJobRuns } from '../jobs/job-runs.ts';
 import { withoutSettledVersions } from '../rollback/failed-versions.ts';
@@ -93,7 +94,10 @@ function planPhase(
         withSlowStarts(stack, withGateAndHistory(evaluateSubmitted(stack, record, earlierStacks))),
       );
     case 'watch':
-      return withLateFailure(stack, withGateAndHistory(evaluateSubmitted(stack, record, earlierStacks)));
+      return withCheckCulprits(
+        stack,
+        withLateFailure(stack, withGateAndHistory(evaluateSubmitted(stack, record, earlierStacks))),
+      );
     case 'done':
       return withCurrentOutage(stack, withGateAndHistory(evaluateSubmitted(stack, record, earlierStacks)));
   }

@@ -81,7 +81,9 @@ const verdictsIn = (stack: StackSituation, { nextRecord, deployment }: Deploymen
 const withCrashing = (deployment: DeploymentRecord, verdicts: readonly CrashVerdict[]): DeploymentRecord =>
   mapChanges(deployment, (change, name) => {
     const verdict = verdicts.find(({ service }) => service === name);
-    return verdict && !change.failure ? { ...change, failure: { reason: 'Crashed', at: verdict.seenAt } } : change;
+    return verdict && (!change.failure || change.failure.isBystander)
+      ? { ...change, failure: { reason: 'Crashed', at: verdict.seenAt } }
+      : change;
   });
 
 /** Between two crashes all tasks run, so the stack would otherwise be Healthy. */

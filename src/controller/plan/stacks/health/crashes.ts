@@ -119,7 +119,7 @@ export function crashVerdictsOf(
     if (!change || !service.deployment?.crashedAt || !hasDesiredVersion(service, stack)) return [];
     const times = countedCrashesOf(service, stack, record, deployment).map(({ at }) => at);
     if (times.length < (isGivenUp(service) ? 1 : 2)) return [];
-    const seenAt = change.failure?.at ?? now;
+    const seenAt = change.failure && !change.failure.isBystander ? change.failure.at : now;
     const cause = `tasks of ${name} crashed${failure?.exitCode ? ` with exit code ${failure.exitCode}` : ''}`;
     const firstAt = Math.min(seenAt, ...times);
     const isBurst = !isGivenUp(service) && Math.max(...times) - firstAt < UNNOTICED_OUTAGE_MS;

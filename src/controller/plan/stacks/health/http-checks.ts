@@ -31,7 +31,7 @@ export function withPassingChecks(stack: StackSituation, deployment: DeploymentR
 }
 
 /** The stack's checks that passed before the deployment and are down now. */
-const regressionsOf = (stack: StackSituation, { passingChecks = [] }: DeploymentRecord): readonly HttpCheck[] =>
+export const regressionsOf = (stack: StackSituation, { passingChecks = [] }: DeploymentRecord): readonly HttpCheck[] =>
   checksOf(stack).filter((check) => passingChecks.includes(idOf(check)) && isCheckDown(check));
 
 /**

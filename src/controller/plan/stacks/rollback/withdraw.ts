@@ -17,6 +17,7 @@ import { attemptOf, reopen } from '../deployment/progress.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { firstHealthProblem } from '../health/health.ts';
 import { withdrawalOf } from '../health/old-tasks.ts';
+import { outdatedCheckOf } from '../health/server-errors.ts';
 import { migrationWaitOf } from '../health/slow-starts.ts';
 import {
   hasDesiredVersion,
@@ -283,7 +284,9 @@ function withWithdrawn(stack: StackSituation, plan: RecordedPlan): RecordedPlan 
   if (withdrawn.length === 0) return plan;
   const services = withdrawn.map(({ name }) => name).sort();
   const at = Math.max(...services.map((name) => deployment.services[name]?.withdrawal?.at ?? 0));
-  const problem = firstHealthProblem(withdrawn, at, stack);
+  const check = outdatedCheckOf(withdrawn, stack, deployment);
+  const problem =
+    firstHealthProblem(withdrawn, at, stack) ?? (check ? diagnosed(`waiting for the check of ${check.url}`) : null);
   const release = releasesOf(record).find(
     (one) =>
       one.failure === undefined && services.every((name) => one.services[name] === deployment.services[name]?.serving),

@@ -53,7 +53,7 @@ export function withoutReplacedVersions(stack: StackSituation, record: Recorded)
     if (isDone || wasHealthyInDeployment(service, record)) {
       if (record.rollback || removesServer(stack, record)) return forgotten;
       // Adding `onFailure` after the watch must not act on an old verdict.
-      if (isCrashing && (!isDone || declared.onFailure === 'Rollback')) return change;
+      if ((isCrashing || change.failure?.serverErrors) && (!isDone || declared.onFailure === 'Rollback')) return change;
       return isDone ? forgotten : watched;
     }
     const isUpdated = !service.updating && service.deployment?.stopped !== 'paused';
@@ -148,9 +148,12 @@ export function failureOf(service: ServiceView, stack: StackSituation, record: R
   const { name } = service;
   const { deployment } = record;
   const { now, swarm } = stack.situation;
-  // After the stack has been healthy, only crashes count. A failed HTTP check names no service.
+  // After the stack has been healthy, only crashes and server errors count.
   if (wasHealthyInDeployment(service, record))
-    return crashVerdictsOf([service], stack, record).find(({ isDecided }) => isDecided)?.cause;
+    return (
+      crashVerdictsOf([service], stack, record).find(({ isDecided }) => isDecided)?.cause ??
+      deployment.services[name]?.failure?.serverErrors
+    );
   if (!deployment.services[name]?.failure && outageExplaining({ service: name, at: now }, deployment, swarm))
     return undefined;
   // The task counts in the message of a stopped update would be out of date after the withdrawal.
