@@ -7,7 +7,7 @@ const never = (name, from, to, comment) => ({
 });
 /** The planner's directories, lowest first. Each may import only from those before it. */
 const PLANNER_LAYERS =
-  'drains schedules healing rollout pools network recovery members moves backups data stacks jobs services lifecycle forecast'.split(
+  'drains schedules healing rollout pools network recovery members moves backups data stacks data-moves jobs services lifecycle forecast'.split(
     ' ',
   );
 const plannerRules = PLANNER_LAYERS.map((layer, index) =>

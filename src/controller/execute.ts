@@ -186,6 +186,9 @@ async function perform(
     case 'supply-images':
       stacks?.images.start(ref.cluster, step, { provider, clock, signal });
       return ok(undefined);
+    case 'pull-images':
+      stacks?.imageChecks.start(ref.cluster, provider, step.check, signal);
+      return ok(undefined);
     case 'list-backups':
       if (provider.data) listings?.start(ref, step.machine, provider.data, signal);
       return ok(undefined);

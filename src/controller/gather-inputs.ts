@@ -110,11 +110,16 @@ async function observeDataWork(
   ref: ClusterRef,
   record: ClusterRecord | null,
   { data }: Provider,
-  { stores, listings, signal }: Reconciliation,
+  { stores, listings, stacks, signal }: Reconciliation,
 ): Promise<ObservedData | undefined> {
   if (!data || !stores || !(ref.spec.spec.backups || record?.backups)) return undefined;
   const listing = listings?.observe(ref);
-  const idle = { helper: ok(null), repositoryError: null, ...(listing && { listing }) };
+  const idle = {
+    helper: ok(null),
+    repositoryError: null,
+    ...(listing && { listing }),
+    ...(stacks && { imageCheck: stacks.imageChecks.observe(ref.cluster) }),
+  };
   const work = record?.backups?.work;
   if (!work || work.isOver) return idle;
   const helper = await data.observe(ref, work.machine, signal);

@@ -78,3 +78,6 @@ export function digestAmong(repoDigests: readonly string[], image: string): stri
   const { repository } = normalizeImage(image);
   return repoDigests.map(normalizeImage).find((listed) => listed.repository === repository)?.digest;
 }
+
+/** Matches the error of a pull that a registry login might have prevented. */
+export const NEEDS_LOGIN = /denied|unauthorized|no basic auth credentials|authorization failed|\b40[13] /i;

@@ -1,5 +1,6 @@
 import { never } from '../base/result.ts';
 import { type DataWork, describeWork } from './data/data-work.ts';
+import type { ImageCheck } from './data/image-check.ts';
 import type { MachineId, NodeId } from './ids.ts';
 import type { InstanceChange } from './instance.ts';
 import type { FaultyEntry } from './network.ts';
@@ -201,6 +202,8 @@ export type Step = { readonly why: string } & (
   /** Only an optimization: a later `begin-data-work` with the same work ID starts faster. */
   | { readonly kind: 'prepare-data-work'; readonly machine: MachineId; readonly work: DataWork }
   | { readonly kind: 'end-data-work'; readonly machine: MachineId }
+  /** Has the destination of a move pull the images of its services, in the background. */
+  | { readonly kind: 'pull-images'; readonly machine: MachineId; readonly check: ImageCheck }
   /** Lists the backup repository from this machine, in the background. */
   | { readonly kind: 'list-backups'; readonly machine: MachineId }
   /** Copies shipped images between nodes, and removes unused ones, in the background. */
@@ -385,6 +388,8 @@ export function describeStep(step: Step): string {
       const targets = [...new Set(step.copies.flatMap(({ to }) => to))];
       return targets.length > 0 ? `deliver built images to ${targets.join(', ')}` : 'remove unused built images';
     }
+    case 'pull-images':
+      return `pull the images of ${step.check.pulls.map(({ service }) => service).join(', ')} on ${step.machine}`;
     case 'list-backups':
       return 'list the backups in the repository';
     case 'destroy-infrastructure':

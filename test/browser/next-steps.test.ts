@@ -21,7 +21,7 @@ it.each([
   {
     name: 'data-hold',
     create: aDataHold,
-    first: /^Next step:\s+move the data: skep move demo shop_db NODE/,
+    first: /^Next step:\s+move the data: skep move demo shop_db demo-web-/,
     buttons: [],
     collapsed: 'skep.data=discard',
   },

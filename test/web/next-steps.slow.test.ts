@@ -38,11 +38,11 @@ async function press(web: WebHarness, sim: SimulatedController, label: string, f
 }
 
 describe('a node that is held for its data', () => {
-  it('offers the move, collapses each deletion with its warning, and is plain text without steps', async () => {
+  it('offers the move, collapses the deletion with its warning, and is plain text without steps', async () => {
     const { cluster, web } = await aDataHold();
     const page = await web.text('/', ADA);
-    expect(copiedIn(uncollapsed(page))).toEqual(['skep move demo shop_db NODE']);
-    expect(textOf(page).match(/delete the data permanently/g)).toHaveLength(3);
+    expect(copiedIn(uncollapsed(page))).toEqual([expect.stringMatching(/^skep move demo shop_db demo-web-\w{4}$/)]);
+    expect(textOf(page).match(/delete the data permanently/g)).toHaveLength(1);
     expect(page).toContain('Stop the rollout');
 
     const file = statusFileSchema.parse(cluster.sim.status());
@@ -193,7 +193,7 @@ it('a data hold advises no move of a directory, which skep would refuse', async 
   spec.engine = { config: { debug: true } };
   await cluster.commit(files, 1);
   for (let i = 0; i < 200 && cluster.status().holds.length === 0; i++) await cluster.reconcile(1);
-  expect(cluster.status().holds[0]?.nextSteps?.[0]).toEqual({ text: 'copy the data to another node' });
+  expect(cluster.status().holds[0]?.release).toMatch(/^(?!.*skep move).*copy the data to/);
 });
 
 it('a service on a lost node is not advised to restore the backup of another', async () => {

@@ -23,7 +23,7 @@ import { nameTarget } from '../commands/wait.ts';
 import type { CliContext } from '../context.ts';
 import { withCluster } from '../intents/with-cluster.ts';
 import { forwardCommand } from '../remote/forward-command.ts';
-import { waitFor } from '../wait/wait-for.ts';
+import { pollTarget } from '../wait/wait-for.ts';
 import { listRepository } from './list-snapshots.ts';
 import { saveService } from './save-service.ts';
 
@@ -59,8 +59,14 @@ export async function takeFirstBackup(request: FirstBackup, paths: Paths, contex
     if (code !== EXIT.success) return code;
   }
   const { target } = await nameTarget(name, { for: 'Ready', timeout: 0, specs: paths.specs }, paths, context);
-  if ((await waitFor({ name, target, statusDir: paths.status, timeoutMs: APPLY_TIMEOUT_MS }, context)) !== EXIT.success)
-    throw new CliError('No backup was taken. Fix the cause and run the same command again: it continues from here.');
+  const { result } = await pollTarget(
+    { name, target: { ...target, needsOnlySpec: true }, statusDir: paths.status, timeoutMs: APPLY_TIMEOUT_MS },
+    context,
+  );
+  if (result.kind !== 'done')
+    throw new CliError(
+      `${printable(`${name}: ${result.reason}`)}\nNo backup was taken. Fix the cause and run the same command again: it continues from here.`,
+    );
   const status = (await readStatus(paths.status, name))?.status;
   const services = status ? backedUpServices(status).map(({ service }) => service) : [];
   const omitted = (status?.backups ?? []).flatMap(({ service }) => (services.includes(service) ? [] : service));

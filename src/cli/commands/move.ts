@@ -79,7 +79,7 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         const { recordedCopies } = await import('../../model/data/legacy-volumes.ts');
         const { describeDisplacement, withDisplacements } = await import('../../model/data/volume-locations.ts');
         const current = withDisplacements(swarm.value, recordedCopies(record, swarm.value.services));
-        const movable = mayMove(service, node, current);
+        const movable = mayMove(service, node, current, record.backups);
         if (!movable.ok) throw badInput(movable.problem);
         const { from, sources, replicas } = movable.value;
         const names = servicesInMove(movable.value);

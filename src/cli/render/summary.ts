@@ -102,6 +102,7 @@ function countStep(step: Step, created: Set<string>, removed: Set<string>, chang
     case 'leave':
       changed.add(step.machine);
       return;
+    case 'pull-images':
     case 'list-backups':
     case 'supply-images':
     case 'write-record':

@@ -13,6 +13,8 @@ import { planMissingData } from './backups/missing-data.ts';
 import { versionChangesOf } from './backups/version-changes.ts';
 import { advanceData } from './data/advance.ts';
 import { withFences } from './data/fencing.ts';
+import { msUntilVerification } from './data/verification.ts';
+import { withDataReports } from './data-moves/report.ts';
 import { planLeftDisks } from './drains/local-data.ts';
 import { isApplied } from './drift-correction.ts';
 import { planStarts, triage } from './healing/heal.ts';
@@ -123,6 +125,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
       networkRepair.requeueAfterMs,
       workloads.restarts.requeueAfterMs,
       faultRecheckMs(situation, outages),
+      isLive(fullSituation) ? msUntilVerification(fullSituation) : null,
     ),
   };
 }
@@ -158,7 +161,7 @@ function planNodes(situation: Situation, fullSituation: Situation) {
     hasDesiredMachineCount(desired, infrastructure) &&
     !isResized(desired, sizePlan.sizes);
   return {
-    work,
+    work: withDataReports(work, situation),
     isComplete,
     rollout,
     sizePlan,

@@ -24,7 +24,8 @@ export async function executeSimulatedStackStep(
   if (step.kind === 'remove-deployment') return resultOf(await stacks.remove(cluster, step.stack, null, signal));
   const rendered = renderedAs(step.hash, await render(ref, step.stack, signal));
   if (!rendered.ok) return failed(rendered.problem);
-  if (step.kind === 'check-deployment') return { problem: null, pulled: await pull(step.pulls, stacks, signal) };
+  if (step.kind === 'check-deployment')
+    return { problem: null, pulled: await pullSimulatedImages(step.pulls, stacks, signal) };
   const save = async (keep?: readonly string[], hash = step.hash) => {
     const data = encodeRelease(step.stack, rendered.value);
     return resultOf(
@@ -48,7 +49,11 @@ const resultOf = (result: Result<void, Problem>): WorkResult => ({
 });
 
 /** Simulated registries have every tag except `no-image`. */
-async function pull(pulls: readonly ImagePull[], stacks: Stacks, signal: AbortSignal): Promise<PulledImages> {
+export async function pullSimulatedImages(
+  pulls: readonly ImagePull[],
+  stacks: Stacks,
+  signal: AbortSignal,
+): Promise<PulledImages> {
   const checks = pulls.flatMap(({ service, image, nodes }) =>
     nodes.map(({ hostname }) => ({ service, image, hostname })),
   );

@@ -30,6 +30,7 @@ const COMPARABLE_ARCHITECTURES = ['amd64', 'arm64'];
 
 interface ApiImage {
   readonly Architecture?: string;
+  readonly RootFS?: { readonly Layers?: readonly string[] };
   readonly Config?: { readonly Env?: readonly string[] | null } | null;
 }
 
@@ -40,6 +41,8 @@ interface PullOptions {
   readonly logins: RegistryLogins;
   /** The time limit for one image on one node. */
   readonly limitMs: number;
+  /** The node whose image a tag without a digest must name. The tag may have moved to another major version. */
+  readonly sameAs?: MachineId;
 }
 
 type Failure = Pick<PulledImages['failures'][number], 'problem' | 'isUnknown'>;
@@ -71,6 +74,8 @@ export async function pullImages(
       const bindFailure = binds && (await checkBinds(engine, image, binds, signal));
       if (bindFailure) failures.push({ service, hostname, ...bindFailure });
       if (bindFailure && !bindFailure.isUnknown) return;
+      const difference = await compareImage(image, outcome.image, options, signal);
+      if (difference) return void failures.push({ service, hostname, problem: difference, isUnknown: true });
       successes.push({ service, hostname });
       const running = current === undefined ? undefined : await inspectCurrent(current);
       env[service] = {
@@ -84,6 +89,28 @@ export async function pullImages(
   });
   signal.throwIfAborted();
   return { successes, failures: failures.sort((a, b) => a.hostname.localeCompare(b.hostname)), env };
+}
+
+/** Why a pulled image may not be the one on `options.sameAs`, or null. Compares layers, because IDs depend on the image store. */
+async function compareImage(
+  image: string,
+  pulled: ApiImage,
+  options: PullOptions,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const { sameAs } = options;
+  if (sameAs === undefined || hasDigest(image)) return null;
+  const engine = engineOf(sameAs, options, signal);
+  try {
+    const layers = (await inspect(engine, image, signal))?.RootFS?.Layers;
+    return layers && layers.join() === pulled.RootFS?.Layers?.join()
+      ? null
+      : `the service has no image digest, and ${image} is not the same image as on ${sameAs}`;
+  } catch (error) {
+    return `cannot inspect ${image} on ${sameAs}: ${oneLine((error as Error).message)}`;
+  } finally {
+    engine.close();
+  }
 }
 
 function engineOf(machine: MachineId, { cluster, provider }: PullOptions, signal: AbortSignal): Engine {

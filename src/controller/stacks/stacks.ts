@@ -27,6 +27,7 @@ import { withoutRouteConflicts } from '../sites/route-conflicts.ts';
 import { releaseFileOf } from '../store/release-files.ts';
 import type { StackStepExecutorOptions } from './execute.ts';
 import { executeSimulatedStackStep } from './execute-simulated.ts';
+import { createImageChecks, type ImageChecks } from './image-checks.ts';
 import type { FollowedImages } from './registry/followed-images.ts';
 import { insecureRegistries } from './registry/insecure-registries.ts';
 import { loadRelease, type ReleaseResult } from './rollback-source.ts';
@@ -47,6 +48,7 @@ export interface StackDeployer {
   /** Whether the services of one of the cluster's stacks are being submitted to Docker. */
   isSubmitting(cluster: ClusterName): boolean;
   readonly images: ImageSupply;
+  readonly imageChecks: ImageChecks;
   /** Calls `onHint` when work finishes. */
   hints(onHint: (cluster: ClusterName) => void, signal: AbortSignal): void;
   /** Cancels all work. */
@@ -306,6 +308,7 @@ export function createStacks(options: StacksOptions): StackDeployer {
     isSubmitting: (cluster) =>
       [...running].some(([key, { work }]) => work.kind === 'deploy' && key.startsWith(keyOf(cluster, ''))),
     images: imageSupply,
+    imageChecks: createImageChecks({ run, env }, closed.signal),
     hints: hints.subscribe,
     async close() {
       closed.abort();

@@ -44,13 +44,19 @@ function stateOf(move: Move): State {
       return isRunning ? { state: 'Moved', because: outcomeOf(move) } : { state: 'Away', because: `starting on ${to}` };
     case 'over':
       if (why !== '')
-        return { state: 'NotMoved', because: isRunning ? why : `${why}; no task is running on ${from} yet` };
+        return {
+          state: 'NotMoved',
+          because: isRunning ? why : `${why}; ${describeMissingTasks(replicas)} on ${from} yet`,
+        };
       return { state: 'Moved', because: outcomeOf(move) };
   }
 }
 
+const describeMissingTasks = (replicas: number): string =>
+  replicas > 1 ? 'not all tasks are running' : 'no task is running';
+
 function outcomeOf({ phase, from, to, replicas, awayMs, trouble }: Move): string {
-  const notRunning = replicas === 0 ? 'the service remains scaled to 0' : 'no task is running there yet';
+  const notRunning = replicas === 0 ? 'the service remains scaled to 0' : `${describeMissingTasks(replicas)} there yet`;
   const outcome = awayMs === undefined ? `the data is on ${to}, and ${notRunning}` : `running on ${to}`;
   return trouble === undefined || phase !== 'over'
     ? outcome

@@ -1,6 +1,7 @@
 import type { Result } from '../../base/result.ts';
 import type { MachineId } from '../ids.ts';
 import type { Problem } from '../problem.ts';
+import type { ObservedImageCheck } from './image-check.ts';
 import type { BackupMethodName, DatabaseMethodName, Snapshot } from './snapshot.ts';
 import type { Replication } from './version-change.ts';
 
@@ -269,4 +270,6 @@ export interface ObservedData {
   /** Why the repository's credentials cannot be read. Null if they can, or are not needed now. */
   readonly repositoryError: string | null;
   readonly listing?: ObservedListing;
+  /** Null if there has been none. Omitted if this process pulls no images. */
+  readonly imageCheck?: ObservedImageCheck | null;
 }

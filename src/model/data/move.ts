@@ -9,7 +9,7 @@ export const moveSchema = z.object({
   to: z.string(),
   /** The names of the service's volumes. */
   sources: z.array(z.string()).readonly(),
-  /** The replica count: 1, or 0 if the service was already stopped. */
+  /** The replica count, which is 0 if the service was already stopped. */
   replicas: z.int(),
   /** Other services that share the volumes and move too, with their replica counts. */
   others: z.exactOptional(z.record(z.string(), z.int())),

@@ -1,16 +1,18 @@
+import { pinnedNodeFromConstraints } from '../policy/pinned-node.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 
 /** Why skep cannot move a service, which is the requested one or shares its volumes. Null: it can. */
 export function reasonUnmovable(
-  { name, mode, replicas, localData, pluginData }: ServiceView,
+  { name, mode, replicas, localData, pluginData, constraints }: ServiceView,
   requestedService: ServiceView,
 ): string | null {
   const subject =
     name === requestedService.name ? name : `${name}, which uses the same volume as ${requestedService.name},`;
   if (mode === 'replicated-job' && name === requestedService.name)
     return `${name} is a job; to move its data, move a service that shares its volume`;
-  if (mode.startsWith('global') || (mode === 'replicated' && (replicas ?? 0) > 1))
-    return `${subject} has more than one replica, or is a global service; skep moves only replicated services with one replica`;
+  if (mode.startsWith('global')) return `${subject} is a global service; skep moves only replicated services`;
+  if (mode === 'replicated' && (replicas ?? 0) > 1 && pinnedNodeFromConstraints({ constraints }) === null)
+    return `${subject} has more than one replica and is not pinned to a node, so each node may have its own data; see docs/guides/volumes.md#pin-a-service-to-its-data`;
   const unsupportedSource = pluginData?.[0] ?? localData.find((source) => /^\/|\{\{/.test(source));
   return unsupportedSource === undefined
     ? null

@@ -7,9 +7,25 @@ import type { StorageFacts } from './storage.ts';
 
 /** A database whose files are on an anonymous volume, such as its image's `VOLUME`, which Swarm deletes with the task. */
 
-/** The directory that the service loses with its task. Undefined for a job or client, and if the data may be discarded. */
-export const volatileDataOf = ({ volatileDirectory, labels, mode }: StorageFacts): string | undefined =>
-  mode.endsWith('-job') || labels[LABEL.database] === 'client' || isDiscarded(labels) ? undefined : volatileDirectory;
+/**
+ * The directory that the service loses with its task. Undefined for a job or client, and if the data may be discarded.
+ * @param reported the directory that its last backup found on no named volume, which its mounts do not always reveal
+ */
+export const volatileDataOf = (
+  { volatileDirectory, labels, mode }: StorageFacts,
+  reported?: string,
+): string | undefined =>
+  mode.endsWith('-job') || labels[LABEL.database] === 'client' || isDiscarded(labels)
+    ? undefined
+    : (volatileDirectory ?? reported);
+
+/** Why skep must not replace the service's task, with the edit that keeps the data. Null if it has no volatile data. */
+export function reasonVolatile(service: StorageFacts & { readonly name: string }, reported?: string): string | null {
+  const directory = volatileDataOf(service, reported);
+  return directory === undefined
+    ? null
+    : `a new task of ${service.name} would start with an empty database, because ${directory} is on no named volume. Dump the database while its task still runs, mount a new named volume at exactly that path, and load the dump. If the data is disposable, label the service ${LABEL.data}=discard`;
+}
 
 export const POSTGRES_DUMP = `sh -c 'pg_dumpall -U "\${POSTGRES_USER:-postgres}"'`;
 

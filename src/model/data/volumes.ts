@@ -58,6 +58,11 @@ const copySchema = z.object({
   database: optional(databaseSchema),
   /** See the table at `VolumeCopy`. */
   mark: optional(z.enum(['lost', 'superseded', 'emptied', 'abandoned'])),
+  /**
+   * Set on the copy that a move has emptied, until the services have proved to work on the destination. `at` is when the
+   * move ended. `tasks` is a digest of the IDs of the tasks that have run there since `since`, or empty if one is missing.
+   */
+  unverified: optional(z.object({ at: z.number(), since: z.number(), tasks: z.string() })),
   /** The keys of the confirmed findings about this copy, until the change has happened or is reverted. */
   allowed: optional(z.array(z.string())),
   /** An operator has agreed that its users continue without it. */
@@ -129,6 +134,10 @@ export type DataRecord = Stored<typeof dataRecordSchema>;
  * Emptied: `mark` | A move took the data,    | The move reports the node as emptied       | It is in use again.
  *                 | and left an empty        | (`withEmptied`).                           |
  *                 | volume.                  |                                            |
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * Unverified:     | It is emptied, but its   | A move of a running service empties its    | The move is verified
+ * `unverified`    | node must stay, with the | source (`withEmptied`).                    | (`withVerification`), or it
+ *                 | files as of the stop.    |                                            | is in use again.
  * ----------------+--------------------------+--------------------------------------------+----------------------------
  * Abandoned:      | No service needs its     | Its users leave a given-up copy            | It is in use again.
  * `mark`          | data.                    | (`withDecision`, `afterLeaving`,           |

@@ -1,6 +1,7 @@
 import { groupedBy } from '../../base/grouped-by.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { REMEDIATION_COMMANDS } from '../commands.ts';
+import { reasonVolatile } from '../data/volatile-data.ts';
 import { isScheduled } from '../jobs/schedule.ts';
 import { withoutPin } from '../policy/pin.ts';
 import { meetsConstraints } from '../swarm/constraints.ts';
@@ -28,11 +29,16 @@ export interface RestartPlan {
 /**
  * Decides how to restart a service, or why that is not safe. Pure.
  * @param reported the services in the status. The controller also knows the routes, and what has stopped a task.
+ * @param backups the backups in the status. A dump shows where a database really keeps its files.
  */
 export function planRestart(
   cluster: string,
   inspection: ServiceInspection,
   reported: readonly { readonly name: string; readonly cause?: { readonly reason: string } | undefined }[] = [],
+  backups: readonly {
+    readonly service: string;
+    readonly warnings?: readonly { readonly reason: string }[] | undefined;
+  }[] = [],
 ): Result<RestartPlan, string> {
   const { service, update, tasks } = inspection;
   const { name, mode, replicas, labels, localData, pluginData = [], anonymousData = [] } = service;
@@ -48,6 +54,10 @@ export function planRestart(
     return fail(
       `the last update of ${name} did not finish, and a restart would replace its working tasks with that version: fix or revert the change`,
     );
+  const { warnings } = backups.find((backup) => backup.service === name) ?? {};
+  const isReportedVolatile = warnings?.some(({ reason }) => reason === 'AnonymousVolume');
+  const volatileReason = reasonVolatile(service, isReportedVolatile ? 'its data directory' : undefined);
+  if (volatileReason !== null) return fail(volatileReason);
   if (localData.length + pluginData.length === 0 || isDiscarded(labels)) return ok({ dataNodes: [], pin: [] });
   if (anonymousData.length > 0)
     return fail(

@@ -154,7 +154,7 @@ function liveDetails(
   const isUpdating = downtime === 'planned' || (service.updating && (downtime !== 'overdue' || counts.running > 0));
   const idleCause = counts.running === 0 ? (idleCauseOf(inspection, clock.now()) ?? stopped) : null;
   const cause = failingTask ? diagnose(failingTask, nodes) : (idleCause ?? (isHanging ? HANGING : null));
-  const restart = planRestart(metadata.name, inspection, status.services);
+  const restart = planRestart(metadata.name, inspection, status.services, status.backups);
   const exited = newestFirst(tasks.filter(hasExited));
   const isWithdrawn = status.stacks?.some(
     (stack) =>

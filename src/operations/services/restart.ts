@@ -92,6 +92,7 @@ async function sendUpdates(
       cluster,
       prepared === null ? inspected.value : { ...inspected.value, update: null },
       access.file.status.services,
+      access.file.status.backups,
     );
     if (!planned.ok) return planned;
     const { dataNodes, pin } = planned.value;

@@ -23,6 +23,8 @@ export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
   readonly for: 'Ready' | 'StacksReady' | 'Deployed' | 'Deleted';
   /** The hash of the spec to wait for. If null, the version in the status. */
   readonly specHash: string | null;
+  /** With `Ready`: it is enough that the controller backs up with this spec, even if a change to the nodes is held. */
+  readonly needsOnlySpec?: true;
   /** The hash of each stack's current files, by stack name. */
   readonly stacks?: Readonly<Record<string, string>>;
   /**
@@ -116,6 +118,9 @@ export function withDeliveryProblem(
 }
 
 function evaluateRunning(file: StatusFile | null, target: WaitTarget): WaitResult {
+  const { observedSpecHash, backups = [], phase } = file?.status ?? {};
+  if (target.needsOnlySpec && observedSpecHash === target.specHash && backups.length > 0 && phase !== 'Paused')
+    return { kind: 'done' };
   if (target.for === 'Deployed') return evaluateDeployed(file, target);
   return target.for === 'Ready' ? evaluateReady(file, target.specHash) : evaluateStacks(file, target);
 }

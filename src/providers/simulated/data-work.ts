@@ -120,6 +120,10 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
     case 'swap':
       return swap(world, machine, act);
     case 'aside':
+      machine.things = (machine.things ?? []).map((resource) =>
+        act.sources.includes(resource.name) ? { ...resource, hasUntil: 0 } : resource,
+      );
+      return { problem: null };
     case 'discard':
     case 'undo':
       return { problem: null };

@@ -1,4 +1,5 @@
 import { groupedBy } from '../../base/grouped-by.ts';
+import type { NodeId } from '../../model/ids.ts';
 import { REBOOT_EXIT_CODE } from '../../model/service/task-failure.ts';
 import { createSources } from './containers.ts';
 import { startCrashLoop } from './crash-loops.ts';
@@ -94,7 +95,9 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
   if (task.changesAt === null || task.changesAt > world.at) return;
   task.changesAt = null;
   if (task.state === 'starting' && neverReadyPortsOf(task)) return;
-  if (task.state === 'starting' && task.broken) {
+  const defect = defectOf(world, service, task.node);
+  const ownExit = defect === 'data-crashes' ? LATE_CRASH : ownExitOf(task);
+  if (task.state === 'starting' && (task.broken || defect === 'data-never-starts')) {
     task.detail = 'task: non-zero exit (1)';
     if (service.stack) task.reportedAt = world.at;
     startCrashLoop(service, task, world.at);
@@ -102,10 +105,10 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
     Object.assign(task, { state: 'running', startedAt: world.at });
     if (task.container) createSources(machineOfNode(world, task.node), task.container.Mounts, world.at);
     else writeData(machineOfNode(world, task.node), service, world.at);
-    const runTimeMs = ownExitOf(task)?.afterMs ?? (isJob(service) ? service.jobMs : service.stack?.endsAfterMs);
+    const runTimeMs = ownExit?.afterMs ?? (isJob(service) ? service.jobMs : service.stack?.endsAfterMs);
     if (runTimeMs !== undefined) task.changesAt = world.at + runTimeMs;
   } else {
-    const { code, afterMs = Infinity } = (isDesired(task) && ownExitOf(task)) || {};
+    const { code, afterMs = Infinity } = (isDesired(task) && ownExit) || {};
     if (code === undefined) task.state = isDesired(task) ? 'complete' : 'shutdown';
     else exit(service, task, code);
     if (code) task.crashedAt = world.at;
@@ -120,6 +123,15 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
     if (task.container) task.exitedAt = world.at;
     recordTaskExit(machineOfNode(world, task.node), service, world.at);
   }
+}
+
+/** Long after a move has ended, but before it is verified. */
+const LATE_CRASH = { afterMs: 100_000, code: 1 };
+
+/** The entry of `spec.simulated.machines` from which the node was created. Two values break the services that have data. */
+function defectOf(world: World, { localData }: WorldService, node: NodeId): string | undefined {
+  if (localData.length === 0) return undefined;
+  return Object(world.record?.hashInputs[machineOfNode(world, node)?.hash ?? '']).machine;
 }
 
 /** A completed task stays desired unless Docker restarts it, so that its slot is not filled again. */

@@ -42,7 +42,7 @@ export const S13: Invariant = (trace) =>
   });
 
 /** Maximum age of a delayed or stale observation (call-faults.ts, generate-schedule.ts). */
-const MAX_OBSERVATION_AGE_MS = 15_000;
+export const MAX_OBSERVATION_AGE_MS = 15_000;
 
 /**
  * S16: a disk with protected data is destroyed, although its engine has responded since the data was written. Uses the

@@ -30,11 +30,18 @@ interface Scenario {
   /** The password of the repository. If omitted, it is not initialized. */
   readonly password?: string;
   readonly controllerHasBackups?: true;
+  readonly phase?: 'Ready' | 'Held' | 'Paused';
   readonly backups?: readonly ReturnType<typeof aBackup>[];
 }
 
 /** A cluster without backups, next to a scripted controller that applies the spec and completes every request. */
-async function aSite({ env = {}, password, controllerHasBackups, backups = [aBackup('shop_db')] }: Scenario = {}) {
+async function aSite({
+  env = {},
+  password,
+  controllerHasBackups,
+  phase = 'Ready',
+  backups = [aBackup('shop_db')],
+}: Scenario = {}) {
   const declared = controllerHasBackups ? { backups: { to: TO, env: 'backup.env' } } : {};
   const { provider } = await aCluster({ managers: 1, workers: { web: 1 }, spec: declared });
   const list: ServiceData['list'] = async (_ref, _machine, _cluster, repository) =>
@@ -57,7 +64,7 @@ async function aSite({ env = {}, password, controllerHasBackups, backups = [aBac
     const specHash = spec ? specHashOf(spec) : null;
     const backupRequests = (await intents()).map(({ service = '', id }) => aRequest(service, 'Succeeded', id));
     const more = spec?.spec.backups && { backups: [...backups], backupRequests };
-    await putStatus(dir, aStatus('demo', { specHash, observedSpecHash: specHash, ...more }));
+    await putStatus(dir, aStatus('demo', { specHash, observedSpecHash: specHash, phase, ...more }));
     await putController(dir, { beatAt: isoTime(clock.now()) });
   }
   async function type(line: string): Promise<number> {
@@ -88,6 +95,13 @@ describe('skep backup --to', () => {
     expect((await site.intents()).map(({ service }) => service).sort()).toEqual(['shop_db', 'shop_web']);
     for (const secret of [password, 'k9$x']) expect(site.output()).not.toContain(secret);
   });
+
+  it.each([
+    ['Held', 0],
+    ['Paused', 1],
+  ] as const)('in a cluster that is %s exits with %d', async (phase, code) =>
+    expect(await (await aSite({ phase })).run()).toBe(code),
+  );
 
   it('declares nothing until the password is stored elsewhere, and then keeps that password', async () => {
     const site = await aSite();

@@ -27,7 +27,12 @@ async function aDatabase(
     ['shop_files', 1],
     ['shop_web', 2],
   ] as const)
-    await sim.acts.deployService(sim.cluster, { ...common, name, replicas, localData: ['shop_files'] });
+    await sim.acts.deployService(sim.cluster, {
+      ...(replicas === 1 && common),
+      name,
+      replicas,
+      localData: ['shop_files'],
+    });
   await sim.clock.step(10_000);
   const service = async () => (await sim.world()).swarm?.services.find(({ name }) => name === 'shop_db');
   return { ...workspace, w1, w2, service };

@@ -84,3 +84,37 @@ it.each<[string, Node, RegistryLogins, RegExp]>([
 it('the result for an unreachable node is unknown', async () => {
   expect((await check({ isDown: true }, LOGINS)).failures).toMatchObject([{ isUnknown: true }]);
 });
+
+it.each([
+  [IMAGE, 'new', []],
+  [IMAGE, 'old', [{ isUnknown: true, problem: expect.stringContaining('not the same image as on old') }]],
+  [`${IMAGE}@sha256:${'a'.repeat(64)}`, 'old', []],
+])(
+  'a move compares a tag, but not a digest, with the image on its source: %s on %s',
+  async (image, source, expected) => {
+    const ports = new Map<string, number>();
+    for (const name of ['old', 'new']) {
+      const engine = createServer((_, response) =>
+        response
+          .writeHead(200, { 'Content-Type': 'application/json' })
+          .end(JSON.stringify({ RootFS: { Layers: [name] } })),
+      );
+      await new Promise<void>((resolve) => engine.listen(0, '127.0.0.1', resolve));
+      onTestFinished(() => void engine.close().closeAllConnections());
+      ports.set(name, (engine.address() as AddressInfo).port);
+    }
+    const provider = {
+      reach: async (_: unknown, machine: string) => ok(connect(ports.get(machine) ?? 0, '127.0.0.1')),
+    };
+    const options = {
+      cluster: 'demo' as ClusterName,
+      provider,
+      logins: {},
+      limitMs: 60_000,
+      sameAs: source as MachineId,
+    };
+    const nodes = [{ machine: 'new' as MachineId, hostname: 'new', arch: 'amd64' }];
+    const { failures } = await pullImages([{ service: 'db', image, nodes }], options, new AbortController().signal);
+    expect(failures).toMatchObject(expected);
+  },
+);

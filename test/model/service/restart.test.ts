@@ -22,6 +22,15 @@ describe('the plan of a restart', () => {
       pin: ['node.hostname!=w3'],
     }));
 
+  it('is refused for a database on an anonymous volume, whether its mounts or its last backup show that', () => {
+    const volatile = { volatileDirectory: '/var/lib/mysql' };
+    expect(plan([aTask(1)], volatile)).toContain('/var/lib/mysql is on no named volume');
+    expect(plan([aTask(1)], { ...volatile, labels: { 'skep.data': 'discard' } })).toEqual({ dataNodes: [], pin: [] });
+    const inspection = anInspection([aTask(1)], DATA);
+    const backups = [{ service: inspection.service.name, warnings: [{ reason: 'AnonymousVolume' }] }];
+    expect(planRestart('demo', inspection, [], backups).ok).toBe(false);
+  });
+
   it('protects the volumes of plugins', () =>
     expect(plan([aTask(1)], { pluginData: ['lvm'] })).toMatchObject({ pin: ['node.id==id-w1'] }));
 

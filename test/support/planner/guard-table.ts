@@ -386,6 +386,37 @@ export const GUARDS: readonly Guard[] = [
     'includes services that share the volume, and never lets two nodes write, even if the controller is killed at each step',
   ),
   guard(
+    'S41',
+    'the same tasks must last on the destination',
+    `${PLAN}moves/verification.test.ts`,
+    'S41: stays until the same tasks have run',
+  ),
+  guard(
+    'S41',
+    'a backup from the destination must be good',
+    `${PLAN}moves/verification.test.ts`,
+    'S41: stays until the service has been backed up',
+  ),
+  guard(
+    'S41',
+    'the current copy must be on a live machine',
+    `${PLAN}moves/verification.test.ts`,
+    'S41: is held again if the destination is down',
+  ),
+  guard(
+    'S29',
+    'a database on an anonymous volume is not stopped',
+    `${PLAN}moves/before-stop.test.ts`,
+    'S29: is not moved, whether its mounts',
+  ),
+  guard('S29', 'all replicas stop', `${PLAN}moves/before-stop.test.ts`, 'S29: all replicas of a pinned service stop'),
+  guard(
+    'S17',
+    'a rollout pauses no node with data',
+    `${PLAN}moves/held-nodes.test.ts`,
+    'S17: is not paused while another node is replaced',
+  ),
+  guard(
     'S30',
     'three looks before anything counts',
     'model/network/watch.test.ts',

@@ -2,6 +2,7 @@ import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { type BackupMethod, declaredMethod } from '../../../model/data/backup-method.ts';
 import { backsUp, userOf } from '../../../model/data/data-users.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
+import { volatileDataOf } from '../../../model/data/volatile-data.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import { normalizeSource } from '../../../model/data/volumes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -41,6 +42,9 @@ export function reasonCannotStop(service: ServiceView, { services }: SwarmView):
   const { id, name, mode, replicas } = service;
   const sources = localSourcesOf(service);
   if (mode !== 'replicated' || (replicas ?? 0) > 1) return `${name} is not a replicated service with one replica`;
+  const volatileDirectory = volatileDataOf(service);
+  if (volatileDirectory)
+    return `${name} would restart with an empty database, because ${volatileDirectory} is on no named volume`;
   if (sources.length === 0) return `${name} has no named local volume or writable bind mount`;
   const sharer = services.find(
     (other) => other.id !== id && localSourcesOf(other).some((data) => sources.includes(data)),

@@ -3,6 +3,7 @@ import { startsOf } from '../../../model/cluster-spec/cron.ts';
 import { DURATION_PATTERN, durationMs } from '../../../model/cluster-spec/duration.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
+import { copiesOfSources } from '../../../model/data/volumes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -16,7 +17,7 @@ import type { Transition } from './transition.ts';
 const MINUTE_MS = 60_000;
 /** The image of a new database may still be running its init scripts. */
 const FIRST_BACKUP_DELAY_MS = 2 * MINUTE_MS;
-/** A backup follows each restore, once the server has had time to start. Also the first pause if that backup fails. */
+/** A backup follows each restore and move, once the server has had time to start. Also the first pause if that backup fails. */
 const AFTER_RESTORE_MS = 30_000;
 /** The pause after a failure doubles up to the maximum. */
 const BACKOFF_MS = { first: 10 * MINUTE_MS, max: 360 * MINUTE_MS };
@@ -103,7 +104,7 @@ export function nextRoutine(
         work,
       });
       if (entry.expired) return [{ rank: 0, transition: run('prune', { kind: 'forget', backups: entry.expired }) }];
-      if (backupDueAt(service, entry, lastScheduledAt) <= now) {
+      if (backupDueAt(service, entry, lastScheduledAt, situation) <= now) {
         const isScheduled = (entry.scheduledAt ?? -1) < lastScheduledAt;
         const isDump = method.way !== 'files';
         if (!isDump && entry.scheduledAt === undefined && awaitsFirstDump(entries, situation)) return [];
@@ -131,7 +132,7 @@ export function msUntilDue(
   const schedule = scheduleOf(declared, situation);
   const times = swarm.services.flatMap((service) => {
     const entry = entries[service.name];
-    return entry ? [backupDueAt(service, entry, schedule.last ?? 0)] : [];
+    return entry ? [backupDueAt(service, entry, schedule.last ?? 0, situation)] : [];
   });
   const next = Math.min(schedule.next ?? Number.POSITIVE_INFINITY, ...times.filter((time) => time > now));
   return Number.isFinite(next) && times.length > 0 ? next - now : null;
@@ -147,7 +148,7 @@ export function extraBackupAt(
   declared: BackupsSpec,
   situation: LiveSituation,
 ): number | undefined {
-  const dueAt = backupDueAt(service, entry, scheduleOf(declared, situation).last ?? 0);
+  const dueAt = backupDueAt(service, entry, scheduleOf(declared, situation).last ?? 0, situation);
   return dueAt > situation.now && Number.isFinite(dueAt) ? dueAt : undefined;
 }
 
@@ -167,14 +168,25 @@ export function isOverdue(
 }
 
 /**
- * When the service's next backup is due: after a failure, after a restore, for the first time, by the schedule or by
+ * When the service's next backup is due: after a failure, after a restore or a move, for the first time, by the schedule or by
  * its interval. Infinity if none is due before the next scheduled time.
  * @param lastScheduledAt the most recent time of `spec.backups.at`
  */
-function backupDueAt(service: ServiceView, entry: ServiceBackupRecord, lastScheduledAt: number): number {
-  const { since, triedAt = 0, scheduledAt, failed, shrunk, swappedAt } = entry;
+function backupDueAt(
+  service: ServiceView,
+  entry: ServiceBackupRecord,
+  lastScheduledAt: number,
+  { copies }: LiveSituation,
+): number {
+  const { since, triedAt = 0, scheduledAt, failed, shrunk, swappedAt, movedTo } = entry;
+  const move =
+    movedTo === undefined
+      ? undefined
+      : copiesOfSources(copies, service.localData).find((copy) => copy.unverified)?.unverified;
+  // The verification of a move waits for this backup.
+  if (move && (triedAt < move.at || !(failed || shrunk))) return Math.max(move.at, triedAt) + AFTER_RESTORE_MS;
   const interval = intervalOf(service, entry) ?? Number.POSITIVE_INFINITY;
-  const firstPauseMs = swappedAt === undefined ? BACKOFF_MS.first : AFTER_RESTORE_MS;
+  const firstPauseMs = swappedAt === undefined && !move ? BACKOFF_MS.first : AFTER_RESTORE_MS;
   if (failed) return failed.at + Math.min(firstPauseMs * 2 ** (failed.count - 1), BACKOFF_MS.max, interval);
   if (swappedAt !== undefined && !shrunk) return swappedAt + AFTER_RESTORE_MS;
   if (scheduledAt === undefined) return since + FIRST_BACKUP_DELAY_MS;

@@ -9,6 +9,7 @@ import { admit, keyOf } from './admit.ts';
 import { changeOf, type DataFinding } from './change.ts';
 import { currentCopies } from './current-copies.ts';
 import { futureUsers, nodeNamed, willBeMounted } from './users.ts';
+import { withVerification } from './verification.ts';
 
 /**
  * A copy is the record of one source (a volume or host directory) on one disk: see `VolumeCopy` for its states. A
@@ -25,7 +26,9 @@ export const advanceData = (
   situation: LiveSituation,
   stacks: Readonly<Record<string, StackRecord>>,
 ): readonly VolumeCopy[] =>
-  confirmedCopies(situation, stacks).map((copy) => withRestored(withLeftBehind(copy, situation), situation));
+  confirmedCopies(situation, stacks)
+    .map((copy) => withRestored(withLeftBehind(copy, situation), situation))
+    .map((copy) => withVerification(copy, situation));
 
 /** Sets `wasRestored` when a restore supersedes a copy on a user-provided server, and retains it while it is superseded. */
 function withRestored(marked: VolumeCopy, { desired, record, copies }: LiveSituation): VolumeCopy {

@@ -180,7 +180,7 @@ function unused({ backup, ...copy }: VolumeCopy, situation: LiveSituation): Volu
       ...(backup && situation.desired.spec.spec.backups && { backup }),
       releasedAt: copy.releasedAt ?? situation.now,
     };
-  const { source, disk, users, mark, database, image, device, isUnwritten, replacedBy } = copy;
+  const { source, disk, users, mark, database, image, device, isUnwritten, replacedBy, unverified } = copy;
   return {
     source,
     users,
@@ -190,5 +190,6 @@ function unused({ backup, ...copy }: VolumeCopy, situation: LiveSituation): Volu
     ...(database && device && { device }),
     ...(isUnwritten && { isUnwritten }),
     ...(replacedBy && { replacedBy }),
+    ...(unverified && { unverified }),
   };
 }

@@ -1,9 +1,8 @@
-import { AWS_CLI, REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
+import { AWS_CLI, REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import { userOf } from '../../../model/data/data-users.ts';
-import { reasonUnmovable } from '../../../model/data/unmovable.ts';
 import { normalizeSource } from '../../../model/data/volumes.ts';
 import type { Desired } from '../../../model/desired.ts';
-import { type Advice, clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
+import { type Advice, clearedBy, commandStep, losingData, prefixed, safestFirst } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { InfrastructureView, LeftDisk, Machine } from '../../../model/observed.ts';
@@ -30,6 +29,7 @@ const DELETION = 'or delete the data permanently: ';
  * the node has no such data, an operator has discarded it, or its EC2 instance is already terminated.
  * @param recoveredAt when the swarm was last recovered. An older machine may have data even if the swarm does not list
  *   it
+ * @param moves the steps that take the data to another node. A replacement then offers only one way to discard it
  */
 export function localDataHold(
   cluster: string,
@@ -37,6 +37,7 @@ export function localDataHold(
   swarm: Pick<SwarmView, 'services' | 'tasks'> | null,
   intent: 'remove' | 'replace',
   recoveredAt = 0,
+  moves: readonly Advice[] = [],
 ): Hold | null {
   // A terminated instance cannot return, and its disk is either kept or gone.
   if (isDiscarded(member?.labels) || machine.instance?.state === 'terminated') return null;
@@ -56,12 +57,6 @@ export function localDataHold(
   ];
   const ofInstance = instanceRemedy(machine);
   const or = ofInstance ? 'or ' : '';
-  const movable = listed.filter((name) =>
-    swarm?.services.some((service) => service.name === name && reasonUnmovable(service, service) === null),
-  );
-  const moves = (member?.state === 'ready' ? movable : []).map((service, i) =>
-    commandStep(i === 0 ? `${or}move the data: ` : 'and ', SKEP.move(cluster, service, 'NODE')),
-  );
   const withoutMove = protectedData.length > 0 ? 'copy the data to another node' : 'the node responds again';
   return {
     reason: 'LocalDataHeld',
@@ -73,10 +68,11 @@ export function localDataHold(
         : 'its engine is unreachable, so skep cannot tell what data is on it',
     ...clearedBy(
       ofInstance,
-      ...(moves.length > 0 ? moves : [or + withoutMove]),
-      moves.length > 0 && moves.length < listed.length && 'and copy the other data to another node',
+      ...(moves.length > 0 ? prefixed(or, safestFirst(...moves)) : [or + withoutMove]),
       intent === 'remove' && 'or restore the previous node count',
-      ...(discards.length > 0 ? discards : [`${DELETION}remove its machine manually`]).map(losingData),
+      ...(discards.length > 0 ? discards : [`${DELETION}remove its machine manually`])
+        .slice(0, moves.length > 0 && intent === 'replace' ? 1 : undefined)
+        .map(losingData),
     ),
   };
 }
@@ -166,7 +162,7 @@ interface ServiceData extends LocalDataItem {
  * The data that removing this machine would destroy. This is the data on the disk, plus the data used by the node's
  * tasks, because a task may have started after the engine was queried.
  */
-function protectedDataOn(
+export function protectedDataOn(
   machine: Machine,
   member: Member | null,
   services: readonly ServiceView[],

@@ -409,6 +409,7 @@ function predictStep(observed: Observed, step: Step, desired: Desired): Observed
     case 'begin-data-work':
     case 'prepare-data-work':
     case 'end-data-work':
+    case 'pull-images':
     case 'list-backups':
     case 'supply-images':
       return observed;

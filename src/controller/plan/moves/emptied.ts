@@ -1,32 +1,34 @@
-import type { VolumeCopy } from '../../../model/data/volumes.ts';
+import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { isJob } from '../drains/placement.ts';
+import { nodesOf } from '../nodes.ts';
 
 /**
  * Returns the infrastructure with each volume that a move has emptied listed as disposable (`free`), so that it does
- * not block the removal of its node. That applies only while services mount the volume, and all of them are pinned to
- * other nodes.
+ * not block the removal of its node. That applies only once the move is verified, while the current copy is on a machine
+ * that is up, and while services mount the volume, all of which are pinned to other nodes.
  */
 export function withoutEmptiedVolumes(
   infrastructure: InfrastructureView,
   swarm: SwarmView | null,
   copies: readonly VolumeCopy[],
 ): InfrastructureView {
-  const emptied = copies.filter(({ mark }) => mark === 'emptied');
-  if (swarm === null || emptied.length === 0) return infrastructure;
+  const verified = copies.filter(({ mark, unverified }) => mark === 'emptied' && !unverified);
+  if (swarm === null || verified.length === 0) return infrastructure;
+  const liveNodes = nodesOf(infrastructure, swarm).flatMap(({ machine, member }) =>
+    member && member.state !== 'down' && machine.state !== 'stopped' && !machine.isDead ? member.hostname : [],
+  );
+  const isAtRisk = (copy: VolumeCopy): boolean =>
+    isCurrent(copy) && copy.disk !== undefined && (copy.mark === 'lost' || !liveNodes.includes(copy.disk.node));
+  const free = verified.filter(
+    (copy) => isPinnedElsewhere(copy, swarm) && !copiesOfSources(copies, [copy.source]).some(isAtRisk),
+  );
   const machines = infrastructure.machines.map((machine) => {
     const hostname = swarm.members.find(({ id }) => id === machine.engine?.nodeId)?.hostname ?? '';
-    const emptiedVolumes = emptied
-      .flatMap(({ source, disk }) => (disk?.node === hostname ? source : []))
-      .filter((name) => {
-        const pinnedNodes = swarm.services
-          .filter(({ localData }) => localData.includes(name))
-          .map(pinnedNodeFromConstraints);
-        return (
-          pinnedNodes.length > 0 && pinnedNodes.every((pinnedNode) => pinnedNode !== null && pinnedNode !== hostname)
-        );
-      });
+    const emptiedVolumes = free.flatMap(({ source, disk }) => (disk?.node === hostname ? source : []));
     if (emptiedVolumes.length === 0 || !machine.localData) return machine;
     const dataSources = machine.localData.map((dataSource) =>
       dataSource.kind === 'volume' && emptiedVolumes.includes(dataSource.name)
@@ -36,4 +38,12 @@ export function withoutEmptiedVolumes(
     return { ...machine, localData: dataSources };
   });
   return { ...infrastructure, machines };
+}
+
+/** A job that skep deploys does not count, because skep pins it to the data before its next run. */
+function isPinnedElsewhere({ source, disk }: VolumeCopy, { services }: SwarmView): boolean {
+  const pinnedNodes = services
+    .filter((service) => service.localData.includes(source) && !(isJob(service) && LABEL.deployed in service.labels))
+    .map(pinnedNodeFromConstraints);
+  return pinnedNodes.length > 0 && pinnedNodes.every((pinnedNode) => pinnedNode !== null && pinnedNode !== disk?.node);
 }

@@ -1,6 +1,8 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
+import type { BackupsRecord } from '../../../model/data/backups.ts';
 import type { Move } from '../../../model/data/move.ts';
 import { reasonUnmovable } from '../../../model/data/unmovable.ts';
+import { reasonVolatile } from '../../../model/data/volatile-data.ts';
 import { describeDisplacement, nodesRunning } from '../../../model/data/volume-locations.ts';
 import { pinnedNodeFromConstraints, pinnedNodeFromLabels, withPinnedNode } from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
@@ -15,7 +17,12 @@ export type Movable = Pick<Move, 'service' | 'from' | 'to' | 'sources' | 'replic
  * Checks whether skep can move a service and its data to the node `destination`. Returns what would move, including the
  * services that share its volumes, or else the reason as a message for the user.
  */
-export function mayMove(name: string, destination: string, swarm: SwarmView): Result<Movable, string> {
+export function mayMove(
+  name: string,
+  destination: string,
+  swarm: SwarmView,
+  backups?: BackupsRecord,
+): Result<Movable, string> {
   const service = swarm.services.find((candidate) => candidate.name === name);
   if (!service) {
     const serviceNames = swarm.services
@@ -23,6 +30,8 @@ export function mayMove(name: string, destination: string, swarm: SwarmView): Re
       .map((candidate) => candidate.name);
     return fail(`service ${name} not found (services with local data: ${serviceNames.join(', ') || 'none'})`);
   }
+  const ownVolatileReason = volatileReasonAmong([service], backups);
+  if (ownVolatileReason !== null) return fail(ownVolatileReason);
   if (service.localData.length === 0 || isDiscarded(service.labels))
     return fail(
       `${name} has no local data to move; use a placement constraint instead, such as node.hostname==${destination}`,
@@ -31,9 +40,9 @@ export function mayMove(name: string, destination: string, swarm: SwarmView): Re
   const sources = [...new Set(users.flatMap(({ localData }) => localData))];
   // See `data/jobs-on-data.ts`.
   const group = users.filter((user) => !isJob(user));
-  const unmovableReason = users
-    .map((groupMember) => reasonUnmovable(groupMember, service))
-    .find((reason) => reason !== null);
+  const unmovableReason =
+    users.map((groupMember) => reasonUnmovable(groupMember, service)).find((reason) => reason !== null) ??
+    volatileReasonAmong(group, backups);
   if (unmovableReason) return fail(unmovableReason);
   const from = hostnameOfService(service, swarm);
   if (from === null)
@@ -55,8 +64,17 @@ export function mayMove(name: string, destination: string, swarm: SwarmView): Re
   return ok(others.length === 0 ? common : { ...common, others: Object.fromEntries(others) });
 }
 
+/** Why stopping one of these services would empty its database. Null if it would not. */
+export const volatileReasonAmong = (
+  services: readonly ServiceView[],
+  backups: BackupsRecord | undefined,
+): string | null =>
+  services
+    .map((service) => reasonVolatile(service, backups?.services[service.name]?.volatileDirectory))
+    .find(Boolean) ?? null;
+
 /** A service and all services that share its volumes, directly or indirectly. */
-function servicesSharingVolumes(service: ServiceView, swarm: SwarmView): readonly ServiceView[] {
+export function servicesSharingVolumes(service: ServiceView, swarm: SwarmView): readonly ServiceView[] {
   let group: readonly ServiceView[] = [service];
   for (;;) {
     const sources = new Set(group.flatMap(({ localData }) => localData));
@@ -68,7 +86,7 @@ function servicesSharingVolumes(service: ServiceView, swarm: SwarmView): readonl
 }
 
 /** The node that the service is pinned to, else the node of its task. Null if it has neither. */
-function hostnameOfService(service: ServiceView, { tasks, members }: SwarmView): string | null {
+export function hostnameOfService(service: ServiceView, { tasks, members }: SwarmView): string | null {
   const task = tasks.find(({ serviceId, desired }) => serviceId === service.id && desired === 'running');
   return (
     pinnedNodeFromConstraints(service) ??
@@ -110,9 +128,11 @@ function checkDestination(group: readonly ServiceView[], destination: string, sw
     if (!meetsConstraints(pinnedService.constraints, member))
       return `${destination} does not meet the constraints of ${service.name}: ${pinnedService.constraints.join(' and ')}`;
     if (isJob(service)) continue;
-    if (!capacity || !canPlace(capacity, pinnedService))
-      return `${destination} lacks the CPU, memory or host port that ${service.name} reserves`;
-    capacity = capacityAfterPlacing(capacity, pinnedService);
+    for (let replica = 1; replica <= (service.replicas || 1); replica++) {
+      if (!capacity || !canPlace(capacity, pinnedService))
+        return `${destination} lacks the CPU, memory or host port that ${service.name} reserves${replica > 1 ? ` for ${service.replicas} replicas` : ''}`;
+      capacity = capacityAfterPlacing(capacity, pinnedService);
+    }
   }
   return null;
 }

@@ -114,15 +114,15 @@ const DOWNTIME_PHASES: readonly Move['phase'][] = ['stop', 'last-copy', 'last-br
 /** Whether the move has stopped the service. Any other update of the service could start it. */
 export const isStoppedByMove = ({ phase }: Move): boolean => phase === 'return' || DOWNTIME_PHASES.includes(phase);
 
-/** Whether every service that the move stopped has a running task again, which ends the downtime. */
+/** Whether every service that the move stopped runs all its replicas again, which ends the downtime. */
 function isRunningAgain({ stoppedAt, phase, service, replicas, others }: Move, observation: MoveObservation): boolean {
   if (stoppedAt === undefined || (phase !== 'aside' && phase !== 'tidy')) return false;
   const expectedServices = Object.entries({ [service]: replicas, ...others }).filter(
     ([name, count]) => count > 0 && (name === service || observation.others[name]),
   );
-  const isRunning = (name: string): boolean =>
-    observation.tasks.some((task) => task.service === name && task.isRunning);
-  return expectedServices.length > 0 && expectedServices.every(([name]) => isRunning(name));
+  const runningCount = (name: string): number =>
+    observation.tasks.filter((task) => task.service === name && task.isRunning).length;
+  return expectedServices.length > 0 && expectedServices.every(([name, count]) => runningCount(name) >= count);
 }
 
 /**

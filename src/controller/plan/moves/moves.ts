@@ -1,8 +1,6 @@
+import { fail } from '../../../base/result.ts';
 import type { BackupsRecord } from '../../../model/data/backups.ts';
 import { type Move, servicesInMove } from '../../../model/data/move.ts';
-import type { RecordedWork } from '../../../model/data/recorded-work.ts';
-import type { MachineId } from '../../../model/ids.ts';
-import { isoTime } from '../../../model/iso-time.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
@@ -11,8 +9,10 @@ import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
-import { jobsInMove, mayMove, reasonNotAcceptingTasks } from './may-move.ts';
+import { checkImages } from './image-check.ts';
+import { jobsInMove, mayMove, reasonNotAcceptingTasks, volatileReasonAmong } from './may-move.ts';
 import { cancelMove, isStoppedByMove, type MoveObservation, planMove } from './move.ts';
+import { machineOf, operationForPhase, standbysFor, workForPhase } from './phase-work.ts';
 
 /** The plan for the move in progress. */
 interface MovesPlan {
@@ -81,23 +81,30 @@ function applyCancellation(move: Move, intents: readonly Intent[], now: number):
   return next === move || !cancelRequest ? move : { ...next, asked: cancelRequest.at };
 }
 
+/** As `mayMove`, with what only the controller knows: the last backups, and the constraints in the compose files. */
+export function checkMove(service: string, to: string, situation: LiveSituation): ReturnType<typeof mayMove> {
+  const { swarm, record } = situation;
+  const movable = mayMove(service, to, swarm, record.backups);
+  if (!movable.ok) return movable;
+  const jobs = jobsInMove(movable.value, swarm).map(({ name }) => name);
+  const conflict = composeConstraintConflict([...servicesInMove(movable.value), ...jobs], to, situation);
+  return conflict === null ? movable : fail(conflict);
+}
+
 /** The initial state of a requested move. A move that is not possible starts in the phase `over`, with the reason. */
 function startMove({ service = '', to = '', at: requestedAt, limitMs = 0 }: Intent, situation: LiveSituation): Move {
   const { now, swarm, nodes } = situation;
   const common = { asked: requestedAt, limitMs, since: now, roundAt: now, rounds: 0, failures: 0 };
-  const movable = mayMove(service, to, swarm);
-  const problem = movable.ok
-    ? composeConstraintConflict(
-        [...servicesInMove(movable.value), ...jobsInMove(movable.value, swarm).map(({ name }) => name)],
-        to,
-        situation,
-      )
-    : movable.problem;
-  if (!movable.ok || problem !== null)
-    return { service, to, from: '', sources: [], replicas: 0, ...common, phase: 'over', why: problem ?? '' };
+  const movable = checkMove(service, to, situation);
+  if (!movable.ok)
+    return { service, to, from: '', sources: [], replicas: 0, ...common, phase: 'over', why: movable.problem };
   const dataSources = nodes.find(({ member }) => member?.hostname === to)?.machine.localData;
+  const isEmptied = (name: string): boolean =>
+    situation.copies.some(({ source, disk, unverified }) => source === name && disk?.node === to && unverified);
   const isFresh =
-    dataSources?.every(({ kind, name }) => kind === 'free' || !movable.value.sources.includes(name)) === true;
+    dataSources?.every(
+      ({ kind, name }) => kind === 'free' || isEmptied(name) || !movable.value.sources.includes(name),
+    ) === true;
   const wasUnpinned = swarm.services.some((view) => view.name === service && pinnedNodeFromConstraints(view) === null);
   return {
     ...movable.value,
@@ -143,9 +150,13 @@ function advanceMove(move: Move, situation: LiveSituation): MovesPlan {
   const work = situation.record.backups?.work;
   const result = work ? workResultOf(work, situation) : null;
   const problem = work && workErrorOf(work, situation);
+  const images = checkImages(move, situation);
+  if (images.failure?.isCertain) return recordPhase(cancelMove(move, situation.now, images.failure.why), situation);
+  // A round of copying does not end, and so the service does not stop, before the images are checked.
+  const isWaiting = images.isPending && move.phase === 'bring' && result?.problem === null;
   const { next, placement, others } = planMove(
     problem ? { ...move, trouble: problem } : move,
-    observeMove(move, situation, result),
+    observeMove(move, situation, isWaiting ? null : result),
   );
   const reason = `${move.service} is moving to ${move.to} with its data`;
   const placements = { ...others, ...(placement && { [move.service]: placement }) };
@@ -156,7 +167,11 @@ function advanceMove(move: Move, situation: LiveSituation): MovesPlan {
   if (next.phase === move.phase && next.since === move.since && (work || operationForPhase(move) === null)) {
     const startSteps = work && result === null ? startWorkSteps(work, situation) : [];
     const state = { move: next, ...(work && { work }) };
-    return { steps: [...steps, ...startSteps], nextRecord: state, requeueAfterMs: pollInterval(next, situation.now) };
+    return {
+      steps: [...steps, ...startSteps, ...images.steps],
+      nextRecord: state,
+      requeueAfterMs: pollInterval(next, situation.now),
+    };
   }
   // A canceled move leaves only copies on the destination.
   const renamedOn = move.phase === 'aside' ? move.from : move.phase === 'tidy' && move.isFresh && move.to;
@@ -171,20 +186,6 @@ function pollInterval(move: Move, now: number): number {
   return isStoppedByMove(move) && now - move.since < EAGER_MS ? POLL_MS.eager : POLL_MS.stopped;
 }
 
-/**
- * Starts the containers of the final copy during a catch-up round, so that their startup does not add to the downtime.
- * A catch-up round is any round of copying after the first. Empty outside the `bring` phase of such a round.
- */
-function standbysFor(move: Move, situation: LiveSituation): readonly Step[] {
-  if (move.phase !== 'bring' || move.rounds === 0) return [];
-  return (['last-copy', 'last-bring'] as const).flatMap((phase) => {
-    const firstAttempt = workForPhase({ ...move, phase, finalCopies: 1 }, situation);
-    if (!firstAttempt) return [];
-    const { machine, id, service, act } = firstAttempt;
-    return [{ kind: 'prepare-data-work', machine, work: { id, service, act }, why: 'this shortens the downtime' }];
-  });
-}
-
 /** The plan that records a move's new phase together with its work, before that work starts. */
 function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
   const previousWork = situation.record.backups?.work;
@@ -194,63 +195,12 @@ function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
   return { steps: [], nextRecord: { move, ...(workToRecord && { work: workToRecord }) }, requeueAfterMs: REQUEUE_MS };
 }
 
-/** The record of the container work for the move's phase. Null if the phase has none. */
-function workForPhase(move: Move, situation: LiveSituation): RecordedWork | null {
-  const { phase, service, asked, finalCopies = 0 } = move;
-  const operation = operationForPhase(move);
-  // The ID of final work is known before the service stops, for its standby container. Every attempt has its own.
-  const attempt =
-    phase === 'last-copy' || phase === 'last-bring' ? `${phase}-${asked}-${finalCopies}` : situation.record.revision;
-  return (
-    operation && {
-      id: `${attempt}-${service}`,
-      machine: machineOf(operation.hostname, situation),
-      service,
-      act: operation.act,
-      at: situation.now,
-    }
-  );
-}
-
-/** The work of a phase, and the node that does it. Null: the phase has none. */
-function operationForPhase(move: Move): { readonly hostname: string; readonly act: RecordedWork['act'] } | null {
-  const { phase, from, to, sources, rounds, copied, asked } = move;
-  const renameOperation = { kind: 'aside', sources, mark: volumeSuffix('moved', asked) } as const;
-  const { id: backup = '', bytes = 0 } = copied ?? {};
-  const suffix = volumeSuffix('before', asked);
-  const restore = { kind: 'restore', way: 'files', backup, bytes, sources, mark: suffix, isOfMove: true } as const;
-  switch (phase) {
-    case 'copy':
-      return {
-        hostname: from,
-        act: { kind: 'copy', sources, round: rounds === 0 ? 'first' : 'again', isOfMove: true },
-      };
-    case 'last-copy':
-      return { hostname: from, act: { kind: 'copy', sources, round: 'last' } };
-    case 'bring':
-      return { hostname: to, act: { ...restore, isAhead: true } };
-    case 'last-bring':
-      return { hostname: to, act: restore };
-    case 'aside':
-      return { hostname: from, act: renameOperation };
-    case 'tidy':
-      // A later move reuses data marked as moved, so the node's own earlier data must not get that mark.
-      return { hostname: to, act: move.isFresh ? renameOperation : { ...renameOperation, mark: suffix } };
-    default:
-      return null;
-  }
-}
-
-/** The suffix for the name of a volume that a move sets aside, in UTC, for example `_moved_20261223_021005`. */
-const volumeSuffix = (label: string, timestamp: number): string =>
-  ['', label, ...isoTime(timestamp).slice(0, 19).replaceAll(/[-:]/g, '').split('T')].join('_');
-
-/** The ID of the machine with this host name, or the host name itself if no node has it. */
-const machineOf = (hostname: string, { nodes }: LiveSituation): MachineId =>
-  nodes.find(({ member }) => member?.hostname === hostname)?.machine.id ?? (hostname as MachineId);
-
 /** Collects what `planMove` needs from the swarm: the moving services, their tasks, and any reason not to continue. */
-function observeMove(move: Move, { swarm, now }: LiveSituation, result: MoveObservation['result']): MoveObservation {
+function observeMove(
+  move: Move,
+  { swarm, now, record }: LiveSituation,
+  result: MoveObservation['result'],
+): MoveObservation {
   const names = servicesInMove(move);
   const movingServices = swarm.services.filter(({ name }) => names.includes(name));
   const entries = movingServices.map((view) => {
@@ -271,7 +221,8 @@ function observeMove(move: Move, { swarm, now }: LiveSituation, result: MoveObse
     obstacle:
       reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ??
       newVolumeUser(move, swarm) ??
-      runningJob(move, swarm),
+      runningJob(move, swarm) ??
+      volatileReasonAmong(movingServices, record.backups),
   };
 }
 

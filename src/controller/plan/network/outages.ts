@@ -1,4 +1,5 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { volatileDataAdvice, volatileDataOf } from '../../../model/data/volatile-data.ts';
 import { type Advice, commandStep, describeSteps, prefixed, safestFirst } from '../../../model/diagnosis.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import { restartsEngine } from '../../../model/network/remediations.ts';
@@ -55,16 +56,19 @@ function pinAdviceFor(fault: TrackedFault, situation: Situation): readonly Advic
 
 /**
  * Advice to pin the service first, because manually restarted tasks may start on another node without their data. Null
- * if they have no data or cannot move.
+ * if they have no data or cannot move. A database on an anonymous volume needs a named one instead.
  */
 function pinStepOf({ service }: Pick<TrackedFault, 'service'>, { record, swarm, nodes }: Situation): Advice {
   if (!service || swarm === null) return null;
+  const live = swarm.services.find(({ id }) => id === service.id);
+  const volatileDirectory = live && volatileDataOf(live);
+  if (volatileDirectory) return volatileDataAdvice(record.cluster, live, volatileDirectory);
   const dataNodes = nodes.flatMap(({ machine, member }) =>
     member && leftBehind({ machine, member }, swarm).some((stranded) => stranded.service.id === service.id)
       ? [member.hostname]
       : [],
   );
-  const { displaced } = swarm.services.find(({ id }) => id === service.id) ?? {};
+  const { displaced } = live ?? {};
   const [dataNode, ...otherNodes] = dataNodes.length === 1 && displaced ? displaced.from : dataNodes;
   if (dataNode === undefined) return null;
   return otherNodes.length > 0

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { volatileDataOf } from '../../../model/data/volatile-data.ts';
 import { type Advice, commandStep } from '../../../model/diagnosis.ts';
 import { FAST_PROBE_INTERVAL_MS, type TrackedFault } from '../../../model/network/watch.ts';
 import { isPathFault } from '../../../model/network.ts';
@@ -174,7 +175,7 @@ const mayRestartNow = ({ isLostToAll }: TrackedFault, situation: Situation): boo
 function reasonCannotRestartTasks(service: ServiceView, swarm: SwarmView): string | null {
   const { mode, updating, localData, labels } = service;
   if (mode !== 'replicated' && mode !== 'global') return 'it is a job';
-  if (localData.length > 0) return 'the service has local data';
+  if (localData.length > 0 || volatileDataOf(service) !== undefined) return 'the service has local data';
   if (labels[LABEL.drain] === 'wait') return 'it is labelled skep.drain=wait';
   return updating || isUpdatePaused(service, swarm) ? 'its update has not finished' : null;
 }

@@ -1,7 +1,7 @@
 import type { Step } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { leftBehind } from '../drains/left-behind.ts';
+import { hasGuardedData } from '../drains/local-data.ts';
 import { unplaceable } from '../drains/unplaceable.ts';
 import type { LeavingNode } from '../leaving-nodes.ts';
 import { HOLD_BACK, holdLabelOf, intentOf, type Node } from '../nodes.ts';
@@ -13,15 +13,19 @@ import type { PoolSnapshot } from './pool-snapshots.ts';
  * The steps that hold back (pause) the remaining outdated nodes while another is drained, so that each task moves only
  * once, to an up-to-date node. Nodes with protected data or a `skep.hold` label stay active. A held-back node is
  * reactivated, whichever controller paused it, once it is up to date, the rollout stops, or the tasks do not fit
- * elsewhere. It stays paused if it is leaving or has a `skep.hold` label.
+ * elsewhere. It stays paused if it is leaving without data, or has a `skep.hold` label.
  */
 export function planHoldBack(
-  { swarm, facts: { term } }: LiveSituation,
+  situation: LiveSituation,
   nodes: readonly Node[],
   pools: readonly PoolSnapshot[],
   removals: readonly LeavingNode[],
   isRolling: boolean,
 ): readonly Step[] {
+  const {
+    swarm,
+    facts: { term },
+  } = situation;
   const outdated = new Set(pools.flatMap((snapshot) => [...snapshot.outdated]));
   const leaving = new Set(removals.map((removal) => removal.node));
   const drained = removals.flatMap(({ node: { member }, intent }) => (member && intent === 'replace' ? [member] : []));
@@ -29,14 +33,17 @@ export function planHoldBack(
   const shouldHoldBack = hasSpareCapacity && drained.length > 0 && pools.some((snapshot) => snapshot.hasUpToDateNode);
   const heldBack = nodes.filter(({ member }) => member !== null && intentOf(member) === HOLD_BACK);
   const needsNoHoldBack = (node: Node): boolean => !outdated.has(node) || !hasSpareCapacity;
+  // A task that fails on a paused node restarts elsewhere without its data, or stays pending if it is pinned.
   const toReactivate = heldBack.filter(
-    (node) => needsNoHoldBack(node) && !leaving.has(node) && holdLabelOf(node.member) === null,
+    (node) =>
+      ((needsNoHoldBack(node) && !leaving.has(node)) || hasGuardedData(node, situation)) &&
+      holdLabelOf(node.member) === null,
   );
-  // A task that fails on a paused node restarts elsewhere, without its data.
-  const hasData = ({ machine, member, pool }: Node): boolean =>
-    member !== null && pool?.localData === 'Protect' && leftBehind({ machine, member }, swarm).length > 0;
   const mayPause = (node: Node): boolean =>
-    node.stage === 'serving' && !leaving.has(node) && holdLabelOf(node.member) === null && !hasData(node);
+    node.stage === 'serving' &&
+    !leaving.has(node) &&
+    holdLabelOf(node.member) === null &&
+    !hasGuardedData(node, situation);
   const toPause = !shouldHoldBack
     ? []
     : pools.flatMap(({ pool, outdated: outdatedNodes }) =>

@@ -4,7 +4,7 @@ import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { type LeavingNode, sortByRemovalOrder } from '../leaving-nodes.ts';
 import { isJoining, type Node } from '../nodes.ts';
 import { isDemoted } from './in-progress.ts';
-import type { PoolSnapshot } from './pool-snapshots.ts';
+import { isRemovalHeld, type PoolSnapshot } from './pool-snapshots.ts';
 import { OUTDATED_REASON } from './workers-turn.ts';
 
 interface ManagerRolloutPlan {
@@ -34,9 +34,12 @@ export function planManagerRollout(
   const inRaft = order.filter(({ member }) => member?.manager || member?.role === 'manager');
   const leaderLast = [...inRaft.filter((node) => !isLeader(node)), ...inRaft.filter(isLeader)];
   const excessCount = inRaft.length - pool.count;
-  // Every outdated manager retires first, then as many others as still exceed the declared count.
+  const held = new Set(
+    excessCount > 0 ? inRaft.filter((node) => isRemovalHeld(record.cluster, node, pool, swarm)) : [],
+  );
+  // Every outdated manager retires first, then as many others as still exceed the declared count, held ones last.
   const retiring = leaderLast
-    .sort((a, b) => Number(outdated.has(b)) - Number(outdated.has(a)))
+    .sort((a, b) => Number(outdated.has(b)) - Number(outdated.has(a)) || Number(held.has(a)) - Number(held.has(b)))
     .filter((node, i) => outdated.has(node) || i < excessCount);
   const demoted = order.filter(isDemoted);
   const awaitingPromotion = order.filter((node) => wasNeverManager(node, record));

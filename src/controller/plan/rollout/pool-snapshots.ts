@@ -99,7 +99,7 @@ function excessOf(
 }
 
 /** Whether an operator or a drain safety check would hold the removal of this node. */
-function isRemovalHeld(cluster: string, node: Node, pool: DesiredPool, swarm: SwarmView): boolean {
+export function isRemovalHeld(cluster: string, node: Node, pool: DesiredPool, swarm: SwarmView): boolean {
   const { machine, member } = node;
   if (member === null || isLeaving(node)) return machine.standby !== undefined;
   return (

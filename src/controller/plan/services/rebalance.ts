@@ -1,4 +1,5 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
+import { volatileDataOf } from '../../../model/data/volatile-data.ts';
 import { clearedBy } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { Rebalance, Rollout } from '../../../model/record.ts';
@@ -100,6 +101,7 @@ function isUpdatingOrDegraded({ id, updating, replicas }: ServiceView, { tasks }
  * rebalanced, because its tasks would leave the data behind.
  */
 export function isUneven(service: ServiceView, swarm: SwarmView): boolean {
+  if (volatileDataOf(service) !== undefined) return false;
   const singleServiceSwarm = { ...swarm, services: [service] };
   if (swarm.members.some((member) => leftBehind({ machine: null, member }, singleServiceSwarm).length > 0))
     return false;

@@ -118,14 +118,13 @@ describe('the remediation for a local data hold', () => {
   const node = 'skep docker demo -- node update --label-add skep.data=discard a';
   const service = 'skep docker demo -- service update --label-add skep.data=discard db';
   const pool = 'set localData: Discard on pool web';
-  const move = 'move the data: skep move demo db NODE';
   const copy = 'copy the data to another node';
   const discard = 'or delete the data permanently';
   it.each<[string, At, string]>([
     [
       'names the service, and the node count when the pool is scaled down',
       { on: 'a' },
-      `${move}; or restore the previous node count; ${discard}: ${node}; ${discard}: ${service}; ${discard}: ${pool}`,
+      `${copy}; or restore the previous node count; ${discard}: ${node}; ${discard}: ${service}; ${discard}: ${pool}`,
     ],
     [
       'names no service when none uses the data',
@@ -155,7 +154,7 @@ describe('the remediation for a local data hold', () => {
     [
       'names no pool for a manager',
       { on: 'a', pool: 'managers', intent: 'replace' },
-      `${move}; ${discard}: ${node}; ${discard}: ${service}`,
+      `${copy}; ${discard}: ${node}; ${discard}: ${service}`,
     ],
   ])('%s', (_, at, release) => expect(hold(at)?.release).toBe(release));
 });

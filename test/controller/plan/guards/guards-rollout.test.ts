@@ -265,10 +265,7 @@ const ROWS: readonly Row[] = [
     const busy = [W1, W2, W3].filter((id) => id !== free);
     return {
       guard: `a held node does not block the others in its pool: all but ${free}`,
-      at: withData(
-        [W1, W2, W3].reduce((at, id) => withMember(at, id, HELD_BACK), newer(inHand, M1)),
-        ...busy,
-      ),
+      at: withData(withMember(newer(inHand, M1), free, HELD_BACK), ...busy),
       steps: ['set-node'],
       held: 'LocalDataHeld',
     };

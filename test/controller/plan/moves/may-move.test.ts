@@ -41,6 +41,13 @@ describe('a service with a local volume', () => {
     );
   });
 
+  it('moves with all its replicas if it is pinned, provided that they all fit', () => {
+    const pinned = { ...pinToNode('w1'), replicas: 2 };
+    expect(moveToW2({ services: [db(pinned)] })).toEqual(ok({ ...move, replicas: 2 }));
+    const large = db({ ...pinned, reservations: { nanoCpus: 0, memoryBytes: 3 * GIB } });
+    expect(moveToW2({ services: [large] })).toEqual(fail(expect.stringContaining('reserves for 2 replicas')));
+  });
+
   it('moves to a node whose previous member is still listed as down', () => {
     const members = [aMember('w1'), aMember('old', { hostname: 'w2', state: 'down' }), aMember('w2')];
     expect(moveToW2({ members })).toEqual(ok(move));
@@ -65,7 +72,7 @@ describe('a move is refused', () => {
   it.each<[string, Partial<SwarmView>, string]>([
     ['a service without local data', { services: [db({ localData: [] })] }, 'db has no local data to move'],
     ['two replicas', { services: [db({ replicas: 2 })] }, 'db has more than one replica'],
-    ['a global service', { services: [db({ mode: 'global', replicas: null })] }, 'or is a global service'],
+    ['a global service', { services: [db({ mode: 'global', replicas: null })] }, 'db is a global service'],
     ['a bind mount', { services: [db({ localData: ['rows', '/srv/db'] })] }, 'db stores data in /srv/db;'],
     ['a templated volume', { services: [db({ localData: ['rows-{{.Task.Slot}}'] })] }, 'stores data in rows-{{'],
     ['a plugin volume', { services: [db({ pluginData: ['rows'] })] }, 'db stores data in rows;'],

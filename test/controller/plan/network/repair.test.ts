@@ -71,6 +71,7 @@ describe('a service whose DNS record is missing', () => {
     ['too few probes have confirmed the fault', aShop(), [lostName('api', { looks: 2 })]],
     ['its servers did not respond to the last probe', aShop(), [lostName('api', { isUnheard: true })]],
     ['it has local data', aShop(WITH_REPAIR, { api: { localData: ['data'] } })],
+    ['its database is on an anonymous volume', aShop(WITH_REPAIR, { api: { volatileDirectory: '/var/lib/mysql' } })],
     ['it has skep.drain=wait', aShop(WITH_REPAIR, { api: { labels: { 'skep.drain': 'wait' } } })],
     ['it is being updated', aShop(WITH_REPAIR, { api: { updating: true } })],
     ['it is a job', aShop(WITH_REPAIR, { api: { mode: 'replicated-job' } })],
@@ -104,6 +105,8 @@ describe('a service whose DNS record is missing', () => {
     expect(answerTo(aShop(WITH_REPAIR, { api: data }), api)).toMatch(
       /--constraint-add node.hostname==demo-web-0002 api; then restart the service's tasks.* --force api$/,
     );
+    const volatile = aShop(WITH_REPAIR, { api: { volatileDirectory: '/var/lib/mysql' } });
+    expect(answerTo(volatile, api)).toMatch(/^save the database/);
     const bound = aShop(WITH_REPAIR, { api: { ...data, constraints: [`node.hostname==${W2}`] } });
     expect(answerTo(bound, api)).toMatch(/^restart the service's tasks/);
   });

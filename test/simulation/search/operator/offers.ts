@@ -10,28 +10,20 @@ export interface Offer {
 }
 
 /**
- * Commands that change nothing, that give the cluster or its data up by their own words, or with words in capitals for
+ * Commands that change nothing, that would change the schedule's nodes, that give the cluster or its data up by their own words, or with words in capitals for
  * what the operator does not have.
  */
 const OF_NO_USE =
-  /^skep (status|explain|ps|backups|doctor|plan|events|validate|unmanage)\b|^skep docker \S+ -- node ls| skep\.data=discard | (FILE|NODE|SERVICE|BACKUP|NAME|ID|REPOSITORY|HOST:PORT)\b/;
+  /^skep (status|explain|ps|backups|doctor|plan|events|validate|unmanage)\b|^skep update \S+ --set \S+\.(count|moveData)=|^skep docker \S+ -- node ls| skep\.data=discard | (FILE|NODE|SERVICE|BACKUP|NAME|ID|REPOSITORY|HOST:PORT)\b/;
 
 /** skep advises this only "if that skep is yours". */
 const TAKEOVER = `skep run --owner ${STRANGER}`;
 
-/** The next steps that the operator can type, in the order of the problems. A move goes to another ready worker. */
+/** The next steps that the operator can type, in the order of the problems. */
 export function offersOf(status: ClusterStatus): readonly Offer[] {
-  const held = status.holds.map(({ machine }) => machine);
-  const workers = status.nodes.filter(
-    ({ name, role, state }) => role === 'worker' && state === 'ready' && !held.includes(name),
-  );
-  // A move needs a backup repository, which the operator cannot create.
-  const node = (status.backups && (workers.find(({ outdated }) => !outdated) ?? workers[0])?.name) ?? 'NODE';
   return [status, ...problemsOf(status)]
     .flatMap(({ nextSteps = [] }) => nextSteps)
-    .flatMap(({ text, command }) =>
-      command ? { ...offerOf(command, text), command: command.replace(/ NODE$/, ` ${node}`) } : [],
-    )
+    .flatMap(({ text, command }) => (command ? offerOf(command, text) : []))
     .filter(isOfUse);
 }
 

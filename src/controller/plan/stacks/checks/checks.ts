@@ -1,6 +1,6 @@
 import { SKEP } from '../../../../model/commands.ts';
 import { commandStep, safestFirst } from '../../../../model/diagnosis.ts';
-import { normalizeImage } from '../../../../model/image-reference.ts';
+import { NEEDS_LOGIN, normalizeImage } from '../../../../model/image-reference.ts';
 import type { Difference } from '../../../../model/plan.ts';
 import { isShippedImage } from '../../../../model/shipped-images.ts';
 import type { ImagePull } from '../../../../model/stack.ts';
@@ -148,8 +148,6 @@ export function firstDeploymentWarnings(situation: LiveSituation): readonly Diff
     return problem === null ? [] : [{ sign: '!', subject: `stack ${stack.observed.name}`, change: problem }];
   });
 }
-
-const NEEDS_LOGIN = /denied|unauthorized|no basic auth credentials|authorization failed|\b40[13] /i;
 
 /** The service whose image made the check refuse the deployment, if any. Older records name it only in the message. */
 const refusedServiceOf = (check: DeploymentCheck | undefined): string | undefined =>

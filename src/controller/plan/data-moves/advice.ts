@@ -1,0 +1,106 @@
+import { SKEP } from '../../../model/commands.ts';
+import { servicesInMove } from '../../../model/data/move.ts';
+import { reasonUnmovable } from '../../../model/data/unmovable.ts';
+import { type Advice, commandStep } from '../../../model/diagnosis.ts';
+import { isOutdated } from '../../../model/machine-hash.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { protectedDataOn } from '../drains/local-data.ts';
+import { acceptsTasks } from '../drains/placement.ts';
+import { hostnameOfService, type Movable, volatileReasonAmong } from '../moves/may-move.ts';
+import { checkMove } from '../moves/moves.ts';
+import { holdLabelOf, isAvailable, type Node } from '../nodes.ts';
+import type { LiveSituation } from '../situation.ts';
+
+/** How an operator gets the data off a node that is held for it, in an order that works. */
+
+/** The largest `managers.count`. */
+const MAX_MANAGERS = 7;
+/** A hold lists no more commands than this. The others follow once these have run. */
+const MAX_LISTED_MOVES = 5;
+
+export const isOutdatedNode = ({ machine, pool }: Node, { record }: LiveSituation): boolean =>
+  pool !== null && isOutdated(machine, pool, record);
+
+export const backupsAdvice = ({ desired, record }: LiveSituation): Advice =>
+  !desired.spec.spec.backups &&
+  commandStep('first set up backups, through which the data moves: ', SKEP.firstBackup(record.cluster, 'REPOSITORY'));
+
+/**
+ * The steps that take the data to another node by hand. `skep move` is offered only with a node that can take the
+ * service, and that stays. Empty if skep knows no better step than a manual copy.
+ * @param held the machines that are held for their data, and so are about to leave
+ */
+export function manualMoveAdvice(node: Node, held: readonly string[], situation: LiveSituation): readonly Advice[] {
+  const { swarm, record, nodes } = situation;
+  const items = protectedDataOn(node.machine, node.member, swarm.services, swarm);
+  const movable = swarm.services.filter(
+    (service) =>
+      items.some(({ name }) => service.localData.includes(name)) &&
+      hostnameOfService(service, swarm) === node.member?.hostname &&
+      (reasonUnmovable(service, service) ?? volatileReasonAmong([service], record.backups)) === null,
+  );
+  const candidates = nodes
+    .filter((other) => isAvailable(other) && other.pool && other.member && acceptsTasks(other.member))
+    .filter((other) => !held.includes(other.machine.id) && !isOutdatedNode(other, situation))
+    .sort((a, b) => Number(b.pool === node.pool) - Number(a.pool === node.pool));
+  if (movable.length === 0)
+    return candidates.length > 0 ? [] : [newNodeAdvice(node, held, situation), 'then copy the data to that node'];
+  const { moves, problem } = findDestinations(movable, candidates, node, situation);
+  const hasOtherData = items.some(({ name }) => !movable.some(({ localData }) => localData.includes(name)));
+  return [
+    backupsAdvice(situation),
+    ...moves
+      .slice(0, MAX_LISTED_MOVES)
+      .map(({ service, to }, i) =>
+        commandStep(i === 0 ? 'move the data: ' : 'and ', SKEP.move(record.cluster, service, to)),
+      ),
+    ...(moves.length > 0
+      ? []
+      : [
+          problem === null
+            ? newNodeAdvice(node, held, situation)
+            : `provide a node that can take the data (${problem})`,
+          'then move the data with the command that this hold prints',
+        ]),
+    hasOtherData && 'and copy the other data to another node',
+  ];
+}
+
+/** One move for each group of services that a candidate can take, and the first reason why a node of the source's pool cannot. */
+function findDestinations(
+  services: readonly ServiceView[],
+  candidates: readonly Node[],
+  source: Node,
+  situation: LiveSituation,
+) {
+  const moves: Movable[] = [];
+  let problem: string | null = null;
+  for (const { name } of services)
+    for (const { member, pool } of candidates) {
+      if (moves.some((move) => servicesInMove(move).includes(name))) break;
+      const checked = checkMove(name, member?.hostname ?? '', situation);
+      if (checked.ok) moves.push(checked.value);
+      else if (pool === source.pool) problem ??= checked.problem;
+    }
+  return { moves, problem };
+}
+
+function newNodeAdvice(node: Node, held: readonly string[], situation: LiveSituation): Advice {
+  const { desired, record, nodes } = situation;
+  const { pool } = node;
+  if (!pool || pool.range || usesExistingMachines(desired.spec.spec.provider) || !isOutdatedNode(node, situation))
+    return 'add a node for the data';
+  const others = nodes.filter((other) => other.pool === pool && !held.includes(other.machine.id));
+  if (pool.availability === 'active' && others.some((other) => holdLabelOf(other.member) === null))
+    return `wait until ${pool.name} has an up-to-date node that accepts tasks`;
+  const present = Math.max(pool.count, nodes.filter((other) => other.pool === pool).length);
+  // The number of managers must be odd.
+  const count = pool.role === 'manager' ? present + 1 + (present % 2) : present + 1;
+  if (pool.role === 'manager' && count > MAX_MANAGERS) return 'add a worker for the data';
+  const field = pool.role === 'manager' ? 'spec.managers.count' : `spec.workers.${pool.name}.count`;
+  return commandStep(
+    'add an up-to-date node, and lower the count again afterwards: ',
+    SKEP.update(record.cluster, field, count),
+  );
+}

@@ -1,0 +1,104 @@
+import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
+import { clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
+import type { Hold } from '../../../model/hold.ts';
+import type { Wait } from '../../../model/plan.ts';
+import { isSameJson } from '../../../model/same-json.ts';
+import { reachableNode } from '../backups/data-nodes.ts';
+import { currentCopies } from '../data/current-copies.ts';
+import { type Verification, verificationsIn } from '../data/verification.ts';
+import { localDataHold, protectedDataOn } from '../drains/local-data.ts';
+import { checkMove, isMoveInProgress } from '../moves/moves.ts';
+import type { Node } from '../nodes.ts';
+import { isLive, type LiveSituation, type PartialPlan, type Situation } from '../situation.ts';
+import { backupsAdvice, manualMoveAdvice } from './advice.ts';
+
+/** Decides what to report for a node that is held for its data. That changes no step: the guards still hold the node. */
+
+/** A verification takes minutes, and a move requests its own reconciliations. */
+const RECHECK_MS = 5_000;
+
+export const dataWait = (what: string): Wait => ({ what, recheckMs: RECHECK_MS });
+
+/** Turns each hold for local data into a wait while that data is on its way, and otherwise gives it usable advice. */
+export function withDataReports(plan: PartialPlan, situation: Situation): PartialPlan {
+  const held = plan.holds.flatMap(({ reason, machine }) => (reason === 'LocalDataHeld' && machine) || []);
+  if (held.length === 0 || !isLive(situation)) return plan;
+  const reports = plan.holds.flatMap((hold) => reportOf(hold, held, situation));
+  const waits = new Map(reports.flatMap((report) => ('recheckMs' in report ? [[report.what, report] as const] : [])));
+  return { ...plan, holds: reports.filter((report) => 'reason' in report), waits: [...waits.values(), ...plan.waits] };
+}
+
+function reportOf(hold: Hold, held: readonly string[], situation: LiveSituation): Hold | Wait {
+  const { nodes, record, swarm } = situation;
+  const node = nodes.find(({ machine }) => machine.id === hold.machine);
+  if (hold.reason !== 'LocalDataHeld' || !node?.member) return hold;
+  // A node that returns with its disk is held for another reason.
+  const intent = (['replace', 'remove'] as const).find((one) =>
+    isSameJson(localDataHold(record.cluster, node, swarm, one), hold),
+  );
+  if (!intent) return hold;
+  const { hostname, state } = node.member;
+  const move = record.backups?.move;
+  if (move?.from === hostname && isMoveInProgress(move))
+    return dataWait(`${move.service} is moving from ${hostname} to ${move.to} with its data`);
+  const verifications = verificationsIn(situation).filter(({ from }) => from === hostname);
+  const hasFailed = verifications.some(({ shortfall }) => shortfall?.hasFailed);
+  const report =
+    (hasFailed || hasOnlyMovedData(node, situation)) && verificationReport(verifications, node, hold.what, situation);
+  if (report) return report;
+  if (state !== 'ready' || node.machine.engine === null) return hold;
+  return localDataHold(record.cluster, node, swarm, intent, 0, manualMoveAdvice(node, held, situation)) ?? hold;
+}
+
+const hasOnlyMovedData = ({ machine, member }: Node, situation: LiveSituation): boolean =>
+  protectedDataOn(machine, member, situation.swarm.services, situation.swarm).every(({ name }) =>
+    currentCopies(situation).some(
+      ({ source, disk, mark }) => source === name && disk?.node === member?.hostname && mark === 'emptied',
+    ),
+  );
+
+/**
+ * The hold on `action` if one of the verifications has failed, or else the wait for one. Null if there are none.
+ * @param node the node that stays meanwhile
+ */
+export function verificationReport(
+  verifications: readonly Verification[],
+  node: Node,
+  action: string,
+  situation: LiveSituation,
+): Hold | Wait | null {
+  const verification =
+    verifications.find(({ shortfall }) => shortfall?.hasFailed) ??
+    verifications.find(({ shortfall }) => shortfall) ??
+    verifications[0];
+  if (!verification) return null;
+  const { service, from, to, shortfall } = verification;
+  const { cluster } = situation.record;
+  if (!shortfall) return dataWait(`the move of ${service} to ${to} is verified`);
+  if (!shortfall.hasFailed)
+    return dataWait(`${node.machine.id} stays until the move of ${service} is verified: ${shortfall.why}`);
+  const { lacksBackup } = shortfall;
+  // The label would also give up the data that has not moved yet.
+  const mayDiscard = node.member?.hostname === from && hasOnlyMovedData(node, situation);
+  return {
+    reason: 'LocalDataHeld',
+    what: action,
+    machine: node.machine.id,
+    why: `the move of ${service} from ${from} to ${to} is not verified: ${shortfall.why}`,
+    ...clearedBy(
+      backupsAdvice(situation),
+      commandStep(
+        'find and fix the cause: ',
+        lacksBackup ? SKEP.listBackups(cluster, lacksBackup) : SKEP.explain(cluster, service),
+      ),
+      reachableNode(to, situation) &&
+        checkMove(service, from, situation).ok &&
+        commandStep('or move the current data back: ', SKEP.move(cluster, service, from)),
+      commandStep(`${from} also has the files as of the move: `, SKEP.listReplaced(cluster)),
+      mayDiscard &&
+        losingData(
+          commandStep('or delete those files permanently: ', REMEDIATION_COMMANDS.discardNodeData(cluster, from)),
+        ),
+    ),
+  };
+}

@@ -1,0 +1,162 @@
+import { describeDuration } from '../../../model/cluster-spec/duration.ts';
+import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
+import { sha256 } from '../../../model/hash.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
+import { withoutCertificateFaults } from '../../../model/sites/http-check.ts';
+import { STACK_LABEL } from '../../../model/stack.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { backupMethodOf } from '../backups/method.ts';
+import { isJob, tasksOn } from '../drains/placement.ts';
+import { servicesSharingVolumes } from '../moves/may-move.ts';
+import type { Node } from '../nodes.ts';
+import { underReplicatedServices } from '../rollout/pace.ts';
+import type { LiveSituation } from '../situation.ts';
+import { currentCopies } from './current-copies.ts';
+import { nodeNamed } from './users.ts';
+
+/**
+ * Verifies a move: its source keeps the files as of the stop, and may be removed only once the services have worked on
+ * the destination, and have been backed up from there. Whatever skep cannot observe counts against the move.
+ */
+
+/** A move that is still unverified after this many periods of `health.unhealthyAfter` needs an operator. */
+const MAX_PERIODS = 3;
+
+interface Shortfall {
+  /** What is still missing. */
+  readonly why: string;
+  /** True if waiting is unlikely to help. */
+  readonly hasFailed: boolean;
+  /** The service whose backup is missing. */
+  readonly lacksBackup?: string;
+}
+
+/** The state of one moved volume. */
+export interface Verification {
+  /** A service that mounts it. */
+  readonly service: string;
+  /** The host names of the source, and of the node that has the data now. */
+  readonly from: string;
+  readonly to: string;
+  readonly unverified: NonNullable<VolumeCopy['unverified']>;
+  /** When the current tasks will have run for long enough, in ms since the epoch. */
+  readonly stableAt: number;
+  /** Null if the move is verified. */
+  readonly shortfall: Shortfall | null;
+}
+
+/** The copy with its verification brought up to date, or without it once the move is verified. */
+export function withVerification(copy: VolumeCopy, situation: LiveSituation): VolumeCopy {
+  const verification = verificationOf(copy, situation);
+  if (!verification) return copy;
+  const { unverified: _, ...verified } = copy;
+  return verification.shortfall ? { ...copy, unverified: verification.unverified } : verified;
+}
+
+/** The moved volumes that the record does not have as verified yet. */
+export const verificationsIn = (situation: LiveSituation): readonly Verification[] =>
+  currentCopies(situation).flatMap((copy) => verificationOf(copy, situation) ?? []);
+
+/** The time until the next period of a verification ends, in ms, or null. That causes no event. */
+export function msUntilVerification(situation: LiveSituation): number | null {
+  const delays = verificationsIn(situation).flatMap(({ stableAt }) =>
+    stableAt > situation.now ? stableAt - situation.now : [],
+  );
+  return delays.length > 0 ? Math.min(...delays) : null;
+}
+
+/** Null if the copy needs no verification, or no service uses the data any longer. It then stays as it is. */
+function verificationOf(
+  { source, disk, unverified: recorded }: VolumeCopy,
+  situation: LiveSituation,
+): Verification | null {
+  if (!recorded || !disk) return null;
+  const { swarm, desired, now } = situation;
+  const user = swarm.services.find((service) => !isJob(service) && service.localData.includes(source));
+  const to = copiesOfSources(currentCopies(situation), [source]).find(isCurrent)?.disk?.node;
+  if (!user || to === undefined) return null;
+  const destination = nodeNamed(to, situation);
+  const group = servicesSharingVolumes(user, swarm).filter((service) => !isJob(service) && service.replicas !== 0);
+  const tasks = taskDigestOf(group, destination, situation);
+  const unverified = tasks === recorded.tasks ? recorded : { ...recorded, since: now, tasks };
+  const periodMs = (destination?.pool ?? desired.pools[0]).health.unhealthyAfterMs;
+  const stableAt = unverified.since + periodMs;
+  const isOverdue = now - recorded.at > MAX_PERIODS * periodMs;
+  const names = group.map(({ name }) => name).join(' and ') || user.name;
+  const instability =
+    tasks === '' || isOverdue
+      ? `the tasks of ${names} have not run on ${to} for ${describeDuration(periodMs)} without a restart`
+      : `${names} must keep running on ${to} until ${formatUtcTime(stableAt)}`;
+  const why =
+    destinationProblemOf(to, destination, situation) ??
+    (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation));
+  const shortfalls: readonly Shortfall[] = [
+    ...(why === null ? [] : [{ why, hasFailed: isOverdue }]),
+    ...group.flatMap((service) => missingBackupOf(service, to, recorded.at, situation) ?? []),
+  ];
+  const shortfall = shortfalls.find(({ hasFailed }) => hasFailed) ?? shortfalls[0] ?? null;
+  return { service: user.name, from: disk.node, to, unverified, stableAt, shortfall };
+}
+
+/** Identifies the tasks that run on the node. Empty unless every service runs all its replicas there. */
+function taskDigestOf(group: readonly ServiceView[], node: Node | undefined, { swarm }: LiveSituation): string {
+  const running = (node?.member ? tasksOn(node.member.id, swarm) : []).filter(
+    ({ serviceId, desired, state }) =>
+      desired === 'running' && state === 'running' && group.some(({ id }) => id === serviceId),
+  );
+  const isComplete = group.every(
+    ({ id, replicas, isHanging }) =>
+      !isHanging && running.filter(({ serviceId }) => serviceId === id).length >= (replicas ?? 1),
+  );
+  return running.length > 0 && isComplete
+    ? sha256(
+        running
+          .map(({ id }) => id)
+          .sort()
+          .join(' '),
+      ).slice(0, 12)
+    : '';
+}
+
+function destinationProblemOf(
+  hostname: string,
+  node: Node | undefined,
+  { swarm, desired }: LiveSituation,
+): string | null {
+  if (swarm.members.some(({ state }) => state === 'unknown')) return 'the swarm does not list all its nodes yet';
+  if (node?.member?.state !== 'ready' || node.machine.engine === null) return `${hostname} is not ready`;
+  if (node.machine.leaving) return `${hostname} is being terminated`;
+  const { instance } = node.machine;
+  const isUnprotected = instance ? instance.protection && instance.protection.state !== 'on' : desired.spec.spec.aws;
+  return isUnprotected ? `the termination protection of ${hostname} is not confirmed` : null;
+}
+
+/** Describes a service of the group's stacks that lacks tasks, or an HTTP check of them that does not pass. Otherwise null. */
+export function stackProblemOf(group: readonly ServiceView[], { swarm, httpChecks }: LiveSituation): string | null {
+  const stacks = group.flatMap(({ labels }) => labels[STACK_LABEL] ?? []);
+  const services = swarm.services.filter(({ labels }) => stacks.includes(labels[STACK_LABEL] ?? ''));
+  const check = withoutCertificateFaults(httpChecks).find(
+    ({ stack, state }) => stacks.includes(stack) && state !== 'Passing',
+  );
+  return (
+    underReplicatedServices({ ...swarm, services })[0]?.what ??
+    (check ? `the check of ${check.url} does not pass` : null)
+  );
+}
+
+/** Null if the service has no backup method, or has a good backup from the destination. */
+function missingBackupOf(
+  service: ServiceView,
+  to: string,
+  movedAt: number,
+  { record, desired }: LiveSituation,
+): Shortfall | null {
+  const { name } = service;
+  const { good, movedTo, failed, shrunk } = record.backups?.services[name] ?? {};
+  if (backupMethodOf(service) === null || (good?.node === to && movedTo === undefined)) return null;
+  const failure = (why: string): Shortfall => ({ why, hasFailed: true, lacksBackup: name });
+  if (!desired.spec.spec.backups) return failure(`${name} cannot be backed up from ${to} without spec.backups`);
+  if (failed && failed.at >= movedAt) return failure(`the backup of ${name} from ${to} failed: ${failed.why}`);
+  if (shrunk?.node === to) return failure(`the backup of ${name} from ${to} has less than half of the previous size`);
+  return { why: `${name} has not been backed up from ${to} yet`, hasFailed: false };
+}

@@ -1,0 +1,120 @@
+import { describe, expect, it } from 'vitest';
+import type { ServiceBackupRecord } from '../../../../src/model/data/backups.ts';
+import { packCopies, unpackCopies } from '../../../../src/model/data/volumes.ts';
+import type { Observed } from '../../../../src/model/observed.ts';
+import { STACK_LABEL } from '../../../../src/model/stack.ts';
+import { aService, aTask, START } from '../../../support/planner/builders.ts';
+import { ADMITTED, aSituation, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
+import {
+  BACKUPS,
+  decide,
+  MINUTE,
+  VOLUME,
+  W1,
+  W2,
+  withDatabase,
+  withMove,
+  withRecord,
+  withSwarm,
+} from './move-world.ts';
+
+/** The database has just moved from the first worker, which is outdated and surplus. */
+function afterMove(entry: Partial<ServiceBackupRecord> = {}, move = {}): Situation {
+  const cluster = aSituation({ managers: 1, web: 2 }, { workers: { web: 1 }, spec: BACKUPS });
+  const world = withMachine(withDatabase(cluster, W2, {}, entry), W1, { localData: [VOLUME], hash: 'v1:old' });
+  const data = packCopies([{ source: 'rows', disk: { node: W2, nodeId: `n-${W2}` }, users: ['shop_db'] }]);
+  return decide(withMove(withRecord(world, { data }), { phase: 'over', emptied: W1, ...move })).next;
+}
+
+/** The plan that follows a reconciliation at this time. */
+function atMinute(minutes: number, world: Situation, over: Partial<Observed> = {}) {
+  const observed = { now: START + minutes * MINUTE, ...over };
+  const plan = decide(decide(world, observed).next, observed);
+  const isDrained = plan.steps.some((step) => step.kind === 'set-node' && step.hostname === W1);
+  const isVerified = !unpackCopies(plan.record.data ?? { disks: [], volumes: {} }).some(({ unverified }) => unverified);
+  return { ...plan, isDrained, isVerified };
+}
+
+const STAYS = { isDrained: false, isVerified: false };
+const LEAVES = { isDrained: true, isVerified: true };
+
+describe('the source of a move', () => {
+  it('S41: stays until the same tasks have run on the destination for five minutes', () => {
+    expect(atMinute(4.9, afterMove())).toMatchObject({ ...STAYS, holds: [] });
+    expect(atMinute(5, afterMove())).toMatchObject(LEAVES);
+    const restarted = atMinute(
+      4,
+      withSwarm(afterMove(), { tasks: [aTask('shop_db', `n-${W2}`, { id: 'second' })] }),
+    ).next;
+    expect(atMinute(8.9, restarted)).toMatchObject(STAYS);
+    expect(atMinute(9, restarted)).toMatchObject(LEAVES);
+  });
+
+  it('S41: stays until the service has been backed up from the destination, which is due at once', () => {
+    const plan = atMinute(5, afterMove({ movedTo: W2 }));
+    expect(plan).toMatchObject({ ...STAYS, holds: [] });
+    expect(plan.record.backups?.operation).toMatchObject({ kind: 'backup', node: W2 });
+  });
+
+  it.each([
+    ['fails', { failed: { at: START + 5 * MINUTE, why: 'no space', count: 1 } }],
+    ['has shrunk', { shrunk: { id: 'small', at: START + MINUTE, bytes: 1, node: W2 } }],
+  ])('is held if that backup %s, which is not repeated at once', (_, result) => {
+    const plan = atMinute(5, afterMove({ movedTo: W2, triedAt: START + MINUTE, ...result }));
+    expect(plan).toMatchObject({ ...STAYS, holds: [{ reason: 'LocalDataHeld', machine: W1 }] });
+    expect(plan.record.backups?.operation).toBeUndefined();
+  });
+
+  it('is held after three periods without a lasting task, despite skep rollout --now, and offers the move back', () => {
+    const intents = [{ id: 'now', kind: 'rollout', by: 'ada', at: START, reason: null, until: null }] as const;
+    const world = withRecord(withSwarm(afterMove(), { tasks: [] }), { intents });
+    expect(atMinute(14, world)).toMatchObject({ ...STAYS, holds: [] });
+    const plan = atMinute(16, world);
+    expect(plan).toMatchObject(STAYS);
+    expect(plan.holds[0]?.nextSteps.map(({ command }) => command)).toContain(`skep move demo shop_db ${W1}`);
+    expect(
+      atMinute(16, withMember(world, W1, { labels: { ...ADMITTED('web'), 'skep.data': 'discard' } })),
+    ).toMatchObject(LEAVES);
+  });
+
+  const web = aService('shop_web', { labels: { [STACK_LABEL]: 'shop' } });
+  it.each<[string, (world: Situation) => Situation]>([
+    [
+      'another service of the stack lacks a task',
+      (world) => withSwarm(world, { services: [...world.swarm.services, web] }),
+    ],
+    ['a member is unknown', (world) => withMember(world, 'demo-managers-0001', { state: 'unknown' })],
+    ['the destination is silent', (world) => withMachine(world, W2, { engine: null })],
+    [
+      'the destination is not protected',
+      (world) => withMachine(world, W2, { instance: { state: 'running', protection: { state: 'partial' } } }),
+    ],
+  ])('stays while %s', (_, change) => expect(atMinute(5, change(afterMove()))).toMatchObject(STAYS));
+
+  it.each(['Pending', 'Failing'] as const)('stays while an HTTP check of the stack is %s', (state) => {
+    const httpChecks = [{ stack: 'shop', url: 'https://shop.test', state, because: '', since: '' }];
+    expect(atMinute(5, afterMove(), { httpChecks })).toMatchObject(STAYS);
+  });
+
+  it('S41: is held again if the destination is down after the verification', () => {
+    const { next } = atMinute(5, afterMove());
+    expect(decide(withMember(next, W2, { state: 'down' })).holds).toContainEqual(
+      expect.objectContaining({ reason: 'LocalDataHeld', machine: W1 }),
+    );
+  });
+
+  it('is not held by a completed job of the stack that mounts the volume', () => {
+    const world = afterMove();
+    const job = aService('shop_migrate', {
+      mode: 'replicated-job',
+      localData: ['rows'],
+      labels: { 'skep.deployed': 'x' },
+    });
+    expect(atMinute(5, withSwarm(world, { services: [...world.swarm.services, job] }))).toMatchObject(LEAVES);
+  });
+
+  it('needs no verification for a service without replicas, nor does the destination of a canceled move', () => {
+    expect(atMinute(0, afterMove({}, { replicas: 0 }))).toMatchObject(LEAVES);
+    expect(atMinute(0, afterMove({}, { from: W2, to: W1, why: 'canceled' }))).toMatchObject(LEAVES);
+  });
+});
