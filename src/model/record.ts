@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { type ClusterSpec, clusterSpecSchema } from './cluster-spec/schema.ts';
 import { backupsRecordSchema } from './data/backups.ts';
 import { legacyDisksSchema, legacyVolumesSchema } from './data/legacy-volumes.ts';
+import { rolloutMoveSchema } from './data/move.ts';
 import { snapshotSchema } from './data/snapshot.ts';
 import { versionChangesSchema } from './data/version-change.ts';
 import { dataRecordSchema } from './data/volumes.ts';
@@ -66,6 +67,10 @@ const rolloutSchema = z.object({
   ports: optional(z.array(expectedPortSchema)),
   /** Since when one of `ports` has not answered, in ms since the epoch. Omitted while all do. */
   portsMissingSince: optional(z.number()),
+  /** With `moveData`: the machine whose data the extra node of its pool is for. */
+  surgeFor: optional(branded<MachineId>()),
+  /** With `moveData`: the attempts to move volumes, oldest first. */
+  moves: optional(z.array(rolloutMoveSchema)),
 });
 export type Rollout = Stored<typeof rolloutSchema>;
 

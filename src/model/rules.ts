@@ -42,6 +42,7 @@ export const RULES = {
   S37: 'Whatever Auto Scaling reports, skep launches no more instances than the spec explains: its nodes, the surge, and one replacement for each.',
   S40: 'No pinned service starts on a server that has lost its data, unless an operator confirmed that.',
   S41: 'The source of a move is removed only after the service has kept running on another node, and has been backed up from there, unless an operator discards its data.',
+  S42: 'skep moves data by itself only with `rollout.moveData`, from an outdated node to an up-to-date one of its pool, in a maintenance window, one group at a time, and once for each volume, machine spec and retry.',
   S38: 'Without a fault, no alert is sent.',
   L1: 'When faults stop, a cluster converges to its spec, or stays in a hold that reports how to release it.',
   L2: 'A crash at any moment loses nothing, leaks nothing and creates nothing twice.',

@@ -117,6 +117,13 @@ export type Step = { readonly why: string } & (
       readonly name: string;
       readonly version: number;
       readonly to: Placement;
+      /** Only in a forecast: the step stands for a whole move, whose verification takes at least `verifyMs`. */
+      readonly withData?: {
+        readonly from: string;
+        readonly services: readonly string[];
+        readonly volumes: readonly string[];
+        readonly verifyMs: number;
+      };
     }
   /** Docker replaces the tasks one at a time, which refreshes what other servers and the scheduler know about them. */
   | { readonly kind: 'restart-service'; readonly service: string; readonly name: string; readonly version: number }
@@ -353,6 +360,8 @@ export function describeStep(step: Step): string {
         ? `move service ${step.name} off ${step.hostname ?? step.node}`
         : `let service ${step.name} run on ${step.hostname ?? 'all nodes'} again`;
     case 'place-service':
+      if (step.withData)
+        return `move ${step.withData.services.join(' and ')} with ${step.withData.volumes.join(', ')} to ${step.to.home}`;
       if (Object.keys(step.to).length === 0) return `resume the update of service ${step.name}`;
       if (step.to.replicas === 0) return `stop service ${step.name}`;
       if (step.to.replicas === undefined && step.to.home === null) return `unpin service ${step.name}`;

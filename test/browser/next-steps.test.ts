@@ -21,7 +21,7 @@ it.each([
   {
     name: 'data-hold',
     create: aDataHold,
-    first: /^Next step:\s+move the data: skep move demo shop_db demo-web-/,
+    first: /^Next step:\s+let the rollout move the data/,
     buttons: [],
     collapsed: 'skep.data=discard',
   },

@@ -5,12 +5,33 @@ const policies = (options: SpecOptions) => Object.fromEntries(aDesired(options).
 
 describe('the rollout policy of a pool', () => {
   it('is inherited from the spec unless the pool overrides it', () => {
-    const workers = { web: { count: 4, rollout: { maxUnavailable: 1, canary: false, settle: '0s' } }, api: 4 };
-    const rollout = { maxSurge: '50%', settle: '1m', drainTimeout: '5m', onDrainTimeout: 'Force' };
+    const workers = {
+      web: {
+        count: 4,
+        rollout: { maxUnavailable: 1, canary: false, settle: '0s', moveData: false, maxDowntime: '1m' },
+      },
+      api: 4,
+    };
+    const rollout = { maxSurge: '50%', settle: '1m', drainTimeout: '5m', onDrainTimeout: 'Force', moveData: true };
     const { web, api } = policies({ workers, spec: { rollout } });
-    const own = { settleMs: 60_000, canary: true, drainTimeoutMs: 300_000, onDrainTimeout: 'Force' };
+    const own = {
+      settleMs: 60_000,
+      canary: true,
+      drainTimeoutMs: 300_000,
+      onDrainTimeout: 'Force',
+      moveData: true,
+      maxDowntimeMs: 300_000,
+    };
     expect(api).toEqual({ ...own, maxSurge: 2, maxUnavailable: 0 });
-    expect(web).toEqual({ ...own, maxSurge: 2, maxUnavailable: 1, settleMs: 0, canary: false });
+    expect(web).toEqual({
+      ...own,
+      maxSurge: 2,
+      maxUnavailable: 1,
+      settleMs: 0,
+      canary: false,
+      moveData: false,
+      maxDowntimeMs: 60_000,
+    });
   });
 
   it.each<[string | number, string | number, number, number, number]>([

@@ -41,7 +41,7 @@ describe('a node that is held for its data', () => {
   it('offers the move, collapses the deletion with its warning, and is plain text without steps', async () => {
     const { cluster, web } = await aDataHold();
     const page = await web.text('/', ADA);
-    expect(copiedIn(uncollapsed(page))).toEqual([expect.stringMatching(/^skep move demo shop_db demo-web-\w{4}$/)]);
+    expect(copiedIn(uncollapsed(page))).toEqual(['skep update demo --set spec.rollout.moveData=true']);
     expect(textOf(page).match(/delete the data permanently/g)).toHaveLength(1);
     expect(page).toContain('Stop the rollout');
 

@@ -108,7 +108,7 @@ const INTENT_COMMANDS: readonly IntentCommand[] = [
     options: withReason,
     isTiedToSpec: true,
     successMessage: (name) =>
-      `abort requested. The rollout resumes when the spec changes, or after ${SKEP.rolloutNow(name)} or ${SKEP.retry(name, 'rollout')}.`,
+      `abort requested. The rollout resumes when the spec changes, or after ${SKEP.rolloutNow(name)} or ${SKEP.retry(name, 'rollout')}. A deployment can change the spec too, so if it has rollout.moveData: true, set that to false to keep the data where it is.`,
   },
   {
     kind: 'rollout',

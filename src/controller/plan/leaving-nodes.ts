@@ -17,6 +17,8 @@ export interface LeavingNode {
    * toward its pool's size.
    */
   readonly replaced?: boolean;
+  /** Keeps the drain from starting. */
+  readonly hold?: Hold;
   /** True if the node is upgraded in place and returns to service. */
   readonly isUpgraded?: true;
   /** Set if the server is being rebooted. */

@@ -14,6 +14,9 @@ import { versionChangesOf } from './backups/version-changes.ts';
 import { advanceData } from './data/advance.ts';
 import { withFences } from './data/fencing.ts';
 import { msUntilVerification } from './data/verification.ts';
+import { withAddressHold } from './data-moves/address-hold.ts';
+import { withMove } from './data-moves/attempts.ts';
+import { planDataMoves } from './data-moves/data-moves.ts';
 import { withDataReports } from './data-moves/report.ts';
 import { planLeftDisks } from './drains/local-data.ts';
 import { isApplied } from './drift-correction.ts';
@@ -52,9 +55,11 @@ function decideNodes(situation: Situation) {
   const unhealthyNodes = new Set(triageResult.toReplace.map((removal) => removal.node));
   const terminatingNodes = triageResult.terminating.filter((node) => !unhealthyNodes.has(node));
   const others = nodes.filter((node) => !unhealthyNodes.has(node) && !terminatingNodes.includes(node));
-  const rolloutPlan = isLive(situation) ? planRollout(situation, others, triageResult.checked) : null;
+  const rolloutPlan = isLive(situation)
+    ? planRollout(situation, others, triageResult.checked, (input) => planDataMoves(situation, input))
+    : null;
   const removals = [
-    ...(rolloutPlan?.leavingNodes ?? []),
+    ...(rolloutPlan?.leavingNodes ?? []).map((node) => (isLive(situation) ? withAddressHold(node, situation) : node)),
     ...triageResult.toReplace,
     ...planTerminatingNodes(terminatingNodes, situation),
   ];
@@ -85,7 +90,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
   const situation = withoutForgotten(fullSituation);
   const nodes = planNodes(situation, fullSituation);
   const swarm = planSwarm(situation, nodes);
-  const workloads = planWorkloads(fullSituation, swarm.ready, nodes.missingDataSteps);
+  const workloads = planWorkloads(fullSituation, swarm.ready, nodes);
   const { networkRepair } = swarm;
   const { stacks, jobs, backups } = workloads;
   const next = nextRecord(situation, recordUpdatesOf(situation, fullSituation, nodes, swarm, workloads));
@@ -148,12 +153,13 @@ function planNodes(situation: Situation, fullSituation: Situation) {
     withFences(memberPlan, situation),
     { holds: [...triageResult.holds, ...missingData.holds] },
     { ...rolloutPlan, steps: [] },
+    { ...rolloutPlan?.data },
     {
       holds: labelHoldsOf(record.cluster, staying),
       waits: [...triageResult.waits, ...startPlan.waits, ...progressOf(situation)],
     },
   );
-  const rollout = rolloutPlan ? rolloutPlan.rollout : record.rollout;
+  const rollout = rolloutPlan ? rolloutPlan.data.rollout : record.rollout;
   const sizePlan = planSizes(situation, counted, rollout !== null);
   const isComplete =
     record.swarmId !== null &&
@@ -161,7 +167,8 @@ function planNodes(situation: Situation, fullSituation: Situation) {
     hasDesiredMachineCount(desired, infrastructure) &&
     !isResized(desired, sizePlan.sizes);
   return {
-    work: withDataReports(work, situation),
+    work: withDataReports(work, rolloutPlan?.data.sources ?? new Map(), situation),
+    moveOrder: rolloutPlan?.data.order,
     isComplete,
     rollout,
     sizePlan,
@@ -202,8 +209,8 @@ type SwarmPlan = ReturnType<typeof planSwarm>;
  * Plans the stacks, scheduled jobs and backups. Stacks wait until the cluster is first Ready, but not for later node
  * changes.
  */
-function planWorkloads(fullSituation: Situation, ready: boolean, missingDataSteps: readonly Step[]) {
-  const backups = planBackups(fullSituation);
+function planWorkloads(fullSituation: Situation, ready: boolean, { missingDataSteps, moveOrder }: NodesPlan) {
+  const backups = planBackups(fullSituation, moveOrder);
   const dataSteps = [...missingDataSteps, ...(backups?.steps ?? [])];
   const stacks = planStacks(fullSituation, ready || fullSituation.record.firstReadyAt !== null, dataSteps);
   const jobs = planJobs(fullSituation, stacks);
@@ -241,7 +248,7 @@ function recordUpdatesOf(
       ...servers.corrected,
     ],
     health,
-    rollout,
+    rollout: withMove(rollout, backups?.nextRecord?.move, situation),
     rebalance: rebalancePlan.next,
     ...(fullSituation.stacks.length > 0 && { stacks: stacks.records }),
     copies: isLive(fullSituation) ? advanceData(fullSituation, stacks.records) : undefined,

@@ -60,6 +60,8 @@ import { type PlanFacts, type Situation, situationOf, sortObserved } from './sit
  *    - **Healing**: start stopped machines and replace unhealthy nodes, limited by the circuit breaker.
  *      `healing/heal.ts`, `healing/circuit-breaker.ts`
  *    - **Rollout**: replace or upgrade outdated nodes, reboot servers, remove surplus nodes. `rollout/rollout.ts`
+ *    - **Data moves**: with `rollout.moveData`, give an outdated node with data an extra node, and order its moves.
+ *      `data-moves/data-moves.ts`
  *    - **Pools**: update shared infrastructure and create missing machines. `pools/machines.ts`
  *    - **Members**: initialize the swarm, join and admit nodes, promote and demote managers, reconcile labels,
  *      availability and options. `members/members.ts`, `members/managers.ts`, `drift-correction.ts`

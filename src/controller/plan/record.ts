@@ -1,5 +1,6 @@
 import type { BackupsRecord } from '../../model/data/backups.ts';
 import { legacyFieldsOf, needsLegacyFields } from '../../model/data/legacy-volumes.ts';
+import { addressDigestOf, lastRequestOf } from '../../model/data/move.ts';
 import { pendingRequests } from '../../model/data/requests.ts';
 import { packCopies, type VolumeCopy } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
@@ -102,7 +103,7 @@ export function pruneIntents(
   outcome: ReconcileOutcome = { specHash: record.specHash, asDeclared: false, isSpread: false },
 ): ClusterRecord['intents'] {
   const pauses = activePauses(record, now);
-  const confirmableDigests = infrastructure && confirmableDigestsOf(infrastructure);
+  const confirmableDigests = infrastructure && confirmableDigestsOf(infrastructure, record);
   const retained = record.intents.filter((intent) => {
     if (intent.kind === 'confirm') return intent.at >= facts.listedAt;
     if (intent.takeovers) return now < (intent.until ?? 0);
@@ -116,7 +117,7 @@ export function pruneIntents(
     if (intent.kind === 'abort' || intent.kind === 'rollout') return !isRolloutIntentDone(intent, record, outcome);
     if (intent.kind === 'scale') return isScaling(intent, record, now);
     if (intent.kind === 'save' || intent.kind === 'restore') return isDataRequestPending(intent, record, now);
-    if (intent.kind === 'move') return now - intent.at < DAY_MS && intent.at > (record.backups?.move?.asked ?? 0);
+    if (intent.kind === 'move') return now - intent.at < DAY_MS && intent.at > lastRequestOf(record.backups?.move);
     if (intent.kind === 'rollback') return isRollbackPending(intent, record, now);
     if (intent.kind === 'reboot') return isRebootPending(intent, record, now);
     return pauses.includes(intent);
@@ -129,13 +130,20 @@ export function pruneIntents(
 }
 
 /**
- * Digests of the held changes and kept disks that an operator can still confirm. Null if unknown, e.g. while a change is in
+ * Digests of the held changes, kept disks and addresses that an operator can still confirm. Null if unknown, e.g. while a change is in
  * progress.
  */
-const confirmableDigestsOf = ({ shared, keptDisks = [] }: InfrastructureView): ReadonlySet<string> | null =>
+const confirmableDigestsOf = (
+  { shared, keptDisks = [] }: InfrastructureView,
+  { rollout }: ClusterRecord,
+): ReadonlySet<string> | null =>
   shared.underWay
     ? null
-    : new Set([...(shared.held ?? []).map(({ digest }) => digest), ...keptDisks.map(deletionDigestOf)]);
+    : new Set([
+        ...(shared.held ?? []).map(({ digest }) => digest),
+        ...keptDisks.map(deletionDigestOf),
+        ...(rollout?.moves ?? []).map(addressDigestOf),
+      ]);
 
 export const ACCEPTED = 'the cluster spec was accepted';
 export const REBUILT = 'the cluster has machines, but its record was missing';

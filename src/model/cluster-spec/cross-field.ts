@@ -22,6 +22,7 @@ export function validateAcrossFields(root: Located, reportAt: ReportErrorAt): vo
   const provider = PROVIDER_KINDS.find((kind) => kind === providerValue);
   if (provider) PROVIDER_VALIDATORS[provider](root, reportAt);
   if (provider) validateCare(root, provider, reportAt);
+  if (provider) validateMoveData(root, provider, reportAt);
   if (provider) validateController(root, provider, reportAt);
   if (provider) validateRoutes(root, provider, reportAt);
   validateUniqueNames(root, reportAt);
@@ -42,6 +43,18 @@ function validateCare(root: Located, provider: ProviderKind, reportAt: ReportErr
   const images = ['spec', 'care', 'images'];
   if (!TRAITS[provider].reportsDiskUsage && nodeAt(root, images) !== null)
     reportAt(images, 'applies only to machines that skep reaches over SSH (providers hosts and cloud)');
+}
+
+function validateMoveData(root: Located, provider: ProviderKind, reportAt: ReportErrorAt): void {
+  if (!usesExistingMachines(provider)) return;
+  for (const parent of [['spec'], ...pathsAt(root, ['spec', 'workers'])]) {
+    const path = [...parent, 'rollout', 'moveData'];
+    if (nodeAt(root, path)?.value === true)
+      reportAt(
+        path,
+        'does not apply to existing servers (provider hosts), which are upgraded in place and keep their data',
+      );
+  }
 }
 
 function validateController(root: Located, provider: ProviderKind, reportAt: ReportErrorAt): void {

@@ -16,6 +16,20 @@ const canary = z
   .boolean()
   .describe('true: replace one node of a pool first, and wait until it is stable before replacing the rest');
 
+// These two have no default here, because that would change the hash of every spec.
+const moveData = z
+  .boolean()
+  .optional()
+  .describe(
+    'true: move services with their volumes to the new node, which stops them briefly. Needs spec.backups. If omitted: false',
+  );
+const maxDowntime = duration()
+  .optional()
+  .meta({ examples: ['10m'] })
+  .describe(
+    'With moveData: restart a service on its old node after this much downtime. If omitted: 5m. Only a running controller enforces it',
+  );
+
 /** The defaults of both counts, which `cross-field.ts` needs too. */
 export const DEFAULT_MAX_SURGE = 1;
 export const DEFAULT_MAX_UNAVAILABLE = 0;
@@ -27,6 +41,8 @@ export const rolloutSchema = z.strictObject({
   drainTimeout: drainTimeout.default('15m'),
   onDrainTimeout: onDrainTimeout.default('Pause'),
   canary: canary.default(true),
+  moveData,
+  maxDowntime,
   rebalance: z.boolean().default(false).describe('true: rebalance replicated services after a rollout'),
 });
 
@@ -40,4 +56,6 @@ export const poolRolloutSchema = z.strictObject({
   drainTimeout: drainTimeout.optional(),
   onDrainTimeout: onDrainTimeout.optional(),
   canary: canary.optional(),
+  moveData,
+  maxDowntime,
 });

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { sha256 } from '../hash.ts';
 
 /** The move of a service and its data to another node. The record keeps it until the next move. */
 export const moveSchema = z.object({
@@ -19,6 +20,11 @@ export const moveSchema = z.object({
   wasUnpinned: z.exactOptional(z.literal(true)),
   /** When the move was requested, in ms since the epoch. */
   asked: z.number(),
+  /**
+   * Set if a rollout started the move, at `asked`. `lastRequest` is the time of the last operator's request that is done.
+   * `isPostponed`: the move was canceled without downtime to give way to other work, and may start again.
+   */
+  rollout: z.exactOptional(z.object({ lastRequest: z.number(), isPostponed: z.exactOptional(z.literal(true)) })),
   /** The downtime limit, in ms. */
   limitMs: z.number(),
   /** In this order. `return` and `tidy` follow a cancellation. */
@@ -59,3 +65,37 @@ export const servicesInMove = ({ service, others = {} }: Pick<Move, 'service' | 
   service,
   ...Object.keys(others),
 ];
+
+/** Operators' requests up to this time are done. A rollout's move must not swallow one that is still on its way. */
+export const lastRequestOf = (move: Move | undefined): number => move?.rollout?.lastRequest ?? move?.asked ?? 0;
+
+/** A rollout's attempt to move some volumes. It prevents a second one for the same machine spec. */
+export const rolloutMoveSchema = z.object({
+  volumes: z.array(z.string()).readonly(),
+  /** Node hostnames. */
+  from: z.string(),
+  to: z.string(),
+  /** The machine hash of the pool at that time. */
+  hash: z.string(),
+  /** When the attempt started, and the last `skep retry --rollout` before it or 0, in ms since the epoch. */
+  at: z.number(),
+  retriedAt: z.number(),
+  /** How often these volumes have given way to other work. `isPostponed`: this attempt has. */
+  cancellations: z.int(),
+  isPostponed: z.exactOptional(z.literal(true)),
+  /** Why the volumes did not move. */
+  why: z.exactOptional(z.string()),
+});
+export type RolloutMove = Readonly<z.output<typeof rolloutMoveSchema>>;
+
+/** What a rollout asks of the planner of moves. */
+export type MoveOrder =
+  | { readonly kind: 'start'; readonly service: string; readonly to: string; readonly limitMs: number }
+  /** `postpone` applies only while the service runs, and `postpone-stop` only if it would be stopped next. */
+  | { readonly kind: 'cancel' | 'postpone' | 'postpone-stop'; readonly why: string }
+  /** The copy continues, but the service does not stop yet. */
+  | { readonly kind: 'wait' };
+
+/** The digest with which an operator confirms that clients no longer use the address of a rollout's source. */
+export const addressDigestOf = ({ from }: Pick<RolloutMove, 'from'>): string =>
+  sha256(`address of ${from}`).slice(0, 12);

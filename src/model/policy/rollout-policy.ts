@@ -14,6 +14,9 @@ export interface RolloutPolicy {
   readonly canary: boolean;
   readonly drainTimeoutMs: number;
   readonly onDrainTimeout: 'Pause' | 'Force';
+  /** True: services move to the new node with their volumes. */
+  readonly moveData: boolean;
+  readonly maxDowntimeMs: number;
 }
 
 type Rollout = Omit<ClusterSpec['spec']['rollout'], 'rebalance'>;
@@ -37,5 +40,7 @@ export function rolloutPolicy(rollout: Rollout, overrides: PoolOverrides, count:
     canary: overrides.canary ?? rollout.canary,
     drainTimeoutMs: durationMs(overrides.drainTimeout ?? rollout.drainTimeout),
     onDrainTimeout: overrides.onDrainTimeout ?? rollout.onDrainTimeout,
+    moveData: overrides.moveData ?? rollout.moveData ?? false,
+    maxDowntimeMs: durationMs(overrides.maxDowntime ?? rollout.maxDowntime ?? '5m'),
   };
 }

@@ -10,7 +10,7 @@ import { S22 } from './healthy-swarm.ts';
 import { S18, S19, S20, S25 } from './hosts.ts';
 import { S37 } from './launches.ts';
 import { L1, L2, L3 } from './liveness.ts';
-import { S41 } from './moved-data.ts';
+import { S41, S42 } from './moved-data.ts';
 import { S29 } from './moves.ts';
 import { L6, S30, S31 } from './networks.ts';
 import { S6 } from './observations.ts';
@@ -67,6 +67,7 @@ export const INVARIANTS = {
   S37,
   S40,
   S41,
+  S42,
   S38,
   L1,
   L2,

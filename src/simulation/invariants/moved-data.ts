@@ -1,9 +1,15 @@
 import { durationMs } from '../../model/cluster-spec/duration.ts';
+import type { Move } from '../../model/data/move.ts';
+import { expand } from '../../model/desired.ts';
+import { windowAt } from '../../model/policy/maintenance.ts';
 import { pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
+import type { ClusterRecord } from '../../model/record.ts';
+import { retriedAt } from '../../model/retry.ts';
 import { isDiscarded } from '../../model/swarm/local-data-item.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { World } from '../../providers/simulated/world.ts';
-import { changesOf, type Invariant, isBeingRecovered, type TracedChange } from '../trace.ts';
+import { observedSnapshotOf } from '../snapshot.ts';
+import { changesOf, type Invariant, isBeingRecovered, type ReconcileEntry, type TracedChange } from '../trace.ts';
 import { MAX_OBSERVATION_AGE_MS } from './data.ts';
 import { memberOf, poolOf, removals } from './tasks.ts';
 
@@ -75,5 +81,51 @@ export const S41: Invariant = (trace) => {
     if (change.hosts || isBeingRecovered(change) || isGivenUp) return null;
     const [missing] = switches.flatMap((one) => (one.from === id && missingProofOf(one, change, changes)) || []);
     return missing ? `S41 ${id} is destroyed before ${missing}` : null;
+  });
+};
+
+/** Why the rollout must not stop this move's services, by what the reconciliation observed. Null if it may. */
+function reasonNotToStop({ from, to }: Move, reconcile: ReconcileEntry, record: ClusterRecord): string | null {
+  const { pools, maintenance } = expand(record.spec, record.source, record.sizes);
+  const [source, destination] = [from, to].map((id) =>
+    observedSnapshotOf(reconcile).machines.find((machine) => machine.id === id),
+  );
+  const pool = pools.find(({ name }) => name === source?.pool);
+  if (!pool?.rollout.moveData) return 'without rollout.moveData';
+  if (source?.hash === pool.machineHash) return 'from an up-to-date node';
+  if (destination?.pool !== pool.name || destination.hash !== pool.machineHash)
+    return 'to a node that is no replacement';
+  const isForced = record.intents.some(({ kind }) => kind === 'rollout');
+  return isForced || windowAt(maintenance, reconcile.observed.now).open ? null : 'outside the maintenance windows';
+}
+
+/** S42: a move that no operator requested stops its services, although the rules for a rollout's moves forbid that. */
+export const S42: Invariant = (trace) => {
+  const changes = changesOf(trace);
+  const switches = switchesIn(changes);
+  const requests = new Set<number>();
+  /** The stops of the current rollout. */
+  let stops: { readonly cluster: string; readonly asked: number; readonly keys: readonly string[] }[] = [];
+  return changes.flatMap((change) => {
+    const { cluster, at, before, after, reconcile } = change;
+    const record = after?.record;
+    for (const intent of record?.intents ?? []) if (intent.kind === 'move') requests.add(intent.at);
+    if (!record?.rollout) stops = stops.filter((stop) => stop.cluster !== cluster);
+    const move = record?.backups?.move;
+    const isStop = move?.phase === 'stop' && before?.record?.backups?.move?.stoppedAt === undefined;
+    if (!record || !reconcile || !isStop || requests.has(move.asked)) return [];
+    const hash = after?.machines.find(({ id }) => id === move.to)?.hash;
+    const keys = move.sources.map((volume) => `${cluster} ${volume} ${hash} ${retriedAt(record.intents, 'rollout')}`);
+    const isRepeated = stops.some((stop) => stop.keys.some((key) => keys.includes(key)));
+    const [unproved] = switches.flatMap((one) => {
+      const isOfRollout = stops.some(({ asked }) => asked === one.change.before?.record?.backups?.move?.asked);
+      const hasSource = after?.machines.some(({ id }) => id === one.from);
+      return (isOfRollout && hasSource && missingProofOf(one, change, changes)) || [];
+    });
+    stops.push({ cluster, asked: move.asked, keys });
+    const why =
+      reasonNotToStop(move, reconcile, record) ??
+      (isRepeated ? 'for the second time' : unproved && `before ${unproved}`);
+    return why ? [{ invariant: 'S42', at, why: `${cluster}: ${move.service} is moved ${why}` }] : [];
   });
 };

@@ -417,6 +417,26 @@ export const GUARDS: readonly Guard[] = [
     'S17: is not paused while another node is replaced',
   ),
   guard(
+    'S42',
+    'only with moveData',
+    `${PLAN}data-moves/data-moves.test.ts`,
+    'S42: gets one extra node and a move only',
+  ),
+  guard(
+    'S42',
+    'only an outdated source, in a window',
+    `${PLAN}data-moves/data-moves.test.ts`,
+    'S42: is not moved outside a window',
+  ),
+  guard(
+    'S42',
+    'one attempt for each volume',
+    `${PLAN}data-moves/data-moves.test.ts`,
+    'S42: has one move for each machine spec',
+  ),
+  guard('S42', 'checked again before the stop', `${PLAN}data-moves/data-moves.test.ts`, 'S42: gives way to %s'),
+  guard('S42', 'one unverified group at a time', `${PLAN}data-moves/data-moves.test.ts`, 'S42: moves no other group'),
+  guard(
     'S30',
     'three looks before anything counts',
     'model/network/watch.test.ts',

@@ -46,8 +46,7 @@ export async function aDataHold() {
   const { cluster, spec } = await aDatabase();
   spec.engine = { config: { debug: true } };
   await cluster.commit(database('postgres:16'), 1);
-  const offersMove = () => cluster.status().holds[0]?.nextSteps?.[0]?.command !== undefined;
-  for (let i = 0; i < 200 && !offersMove(); i++) await cluster.reconcile(1);
+  for (let i = 0; i < 200 && cluster.status().holds.length === 0; i++) await cluster.reconcile(1);
   return { cluster, web: await webOf(cluster.sim) };
 }
 

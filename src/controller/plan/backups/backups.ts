@@ -1,5 +1,5 @@
 import type { BackupState, BackupsRecord, ServiceBackupRecord } from '../../../model/data/backups.ts';
-import { servicesInMove } from '../../../model/data/move.ts';
+import { type MoveOrder, servicesInMove } from '../../../model/data/move.ts';
 import {
   isUpgrade,
   type Operation,
@@ -11,7 +11,7 @@ import { pendingRequests } from '../../../model/data/requests.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import { cleanupWorkSteps, startWorkSteps, workResultOf } from '../data-work.ts';
-import { isMoveInProgress, planMoves, withoutEmptied } from '../moves/moves.ts';
+import { isMoveInProgress, planMoves, startRolloutMove, withoutEmptied } from '../moves/moves.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { releaseSteps, withAwaitedData } from './awaiting.ts';
 import { advanceBackup } from './backup.ts';
@@ -58,10 +58,10 @@ const RESULTS = { max: 30, maxAgeMs: 86_400_000 };
  * its effects start, so after a crash the next controller continues or repeats that phase. Null if there is nothing to
  * plan or the swarm is unreachable.
  */
-export function planBackups(situation: Situation): BackupsPlan | null {
+export function planBackups(situation: Situation, order?: MoveOrder): BackupsPlan | null {
   const declared = situation.desired.spec.spec.backups;
   if (situation.data === undefined || (!declared && !situation.record.backups) || !isLive(situation)) return null;
-  const { steps, nextRecord, requeueAfterMs } = decide(currentBackupsRecord(situation), situation);
+  const { steps, nextRecord, requeueAfterMs } = decide(currentBackupsRecord(situation), situation, order);
   if (declared) return { steps, nextRecord, states: statesOf(nextRecord, declared, situation), requeueAfterMs };
   const isBusy = nextRecord.operation || nextRecord.work || isMoveInProgress(nextRecord.move);
   const hasHalfSwappedData = Object.values(nextRecord.services).some(
@@ -107,12 +107,12 @@ function currentBackupsRecord(situation: LiveSituation): BackupsRecord {
 
 /**
  * Chooses the next backup work. In order of priority: the running operation, a move, work left by skep 0.6, a request,
- * a confirmed major upgrade, services that need not await a restore any longer, and routine work.
+ * a confirmed major upgrade, services that need not await a restore any longer, routine work, and a rollout's move.
  */
-function decide(backups: BackupsRecord, situation: LiveSituation): BackupsDecision {
+function decide(backups: BackupsRecord, situation: LiveSituation, order?: MoveOrder): BackupsDecision {
   if (backups.operation) return advanceOperation(backups, backups.operation, situation);
   const { work, ...idle } = backups;
-  const movePlan = planMoves(situation);
+  const movePlan = planMoves(situation, order);
   if (movePlan) return { ...movePlan, nextRecord: { ...idle, ...movePlan.nextRecord } };
   if (work)
     return {
@@ -141,8 +141,9 @@ function decide(backups: BackupsRecord, situation: LiveSituation): BackupsDecisi
   const startSteps = releaseSteps(backups.services, situation);
   if (startSteps.length > 0) return { steps: startSteps, nextRecord: backups, requeueAfterMs: POLL_MS.requested };
   const routine = nextUpgradeCheck(backups.services, situation) ?? nextRoutine(backups.services, declared, situation);
-  return routine
-    ? applyTransition(backups, routine, situation)
+  if (routine) return applyTransition(backups, routine, situation);
+  return order?.kind === 'start'
+    ? { steps: [], nextRecord: { ...backups, move: startRolloutMove(order, situation) }, requeueAfterMs: POLL_MS.next }
     : { steps: [], nextRecord: backups, requeueAfterMs: idleMs(backups, situation) };
 }
 

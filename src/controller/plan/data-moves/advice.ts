@@ -1,16 +1,16 @@
 import { SKEP } from '../../../model/commands.ts';
 import { servicesInMove } from '../../../model/data/move.ts';
 import { reasonUnmovable } from '../../../model/data/unmovable.ts';
-import { type Advice, commandStep } from '../../../model/diagnosis.ts';
+import { type Advice, commandStep, prefixed, safestFirst } from '../../../model/diagnosis.ts';
 import { isOutdated } from '../../../model/machine-hash.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { protectedDataOn } from '../drains/local-data.ts';
 import { acceptsTasks } from '../drains/placement.ts';
 import { hostnameOfService, type Movable, volatileReasonAmong } from '../moves/may-move.ts';
 import { checkMove } from '../moves/moves.ts';
 import { holdLabelOf, isAvailable, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
+import { dataToMoveOn, judgeNode } from './judge.ts';
 
 /** How an operator gets the data off a node that is held for it, in an order that works. */
 
@@ -27,13 +27,41 @@ export const backupsAdvice = ({ desired, record }: LiveSituation): Advice =>
   commandStep('first set up backups, through which the data moves: ', SKEP.firstBackup(record.cluster, 'REPOSITORY'));
 
 /**
- * The steps that take the data to another node by hand. `skep move` is offered only with a node that can take the
- * service, and that stays. Empty if skep knows no better step than a manual copy.
+ * The steps that take the data to another node: backups, then `rollout.moveData` if that would work, and the move by
+ * hand. Empty if skep knows no better step than a manual copy.
  * @param held the machines that are held for their data, and so are about to leave
  */
-export function manualMoveAdvice(node: Node, held: readonly string[], situation: LiveSituation): readonly Advice[] {
+export function moveAdvice(node: Node, held: readonly string[], situation: LiveSituation): readonly Advice[] {
+  const { desired, record } = situation;
+  const { pool, machine } = node;
+  const { steps, needsBackups, hasMoves } = manualMoveAdvice(node, held, situation);
+  const backups = needsBackups ? safestFirst(backupsAdvice(situation)) : [];
+  if (!pool || machine.leaving || !isOutdatedNode(node, situation) || usesExistingMachines(desired.spec.spec.provider))
+    return [...backups, ...steps];
+  const isEligible = judgeNode(node, situation).obstacles.length === 0;
+  const alternative = prefixed('or ', safestFirst(...steps));
+  if (pool.rollout.moveData)
+    return isEligible && backups.length > 0
+      ? backups
+      : [...backups, 'remove what keeps the rollout from moving the data', ...alternative];
+  if (!isEligible) return [...backups, ...steps];
+  const hasOwnSetting =
+    desired.spec.spec.workers.find(({ name }) => name === pool.name)?.rollout?.moveData !== undefined;
+  const optIn = commandStep(
+    'let the rollout move the data, which stops each service briefly (first upgrade every pipeline and clone to skep 0.12 or later): ',
+    SKEP.update(record.cluster, `spec.${hasOwnSetting ? `workers.${pool.name}.` : ''}rollout.moveData`, true),
+  );
+  return [...backups, optIn, ...(hasMoves ? alternative : [])];
+}
+
+/** `skep move` is offered only with a node that can take the service, and that stays. */
+function manualMoveAdvice(
+  node: Node,
+  held: readonly string[],
+  situation: LiveSituation,
+): { readonly steps: readonly Advice[]; readonly needsBackups?: true; readonly hasMoves?: boolean } {
   const { swarm, record, nodes } = situation;
-  const items = protectedDataOn(node.machine, node.member, swarm.services, swarm);
+  const items = dataToMoveOn(node, situation);
   const movable = swarm.services.filter(
     (service) =>
       items.some(({ name }) => service.localData.includes(name)) &&
@@ -45,11 +73,12 @@ export function manualMoveAdvice(node: Node, held: readonly string[], situation:
     .filter((other) => !held.includes(other.machine.id) && !isOutdatedNode(other, situation))
     .sort((a, b) => Number(b.pool === node.pool) - Number(a.pool === node.pool));
   if (movable.length === 0)
-    return candidates.length > 0 ? [] : [newNodeAdvice(node, held, situation), 'then copy the data to that node'];
+    return {
+      steps: candidates.length > 0 ? [] : [newNodeAdvice(node, held, situation), 'then copy the data to that node'],
+    };
   const { moves, problem } = findDestinations(movable, candidates, node, situation);
   const hasOtherData = items.some(({ name }) => !movable.some(({ localData }) => localData.includes(name)));
-  return [
-    backupsAdvice(situation),
+  const steps = [
     ...moves
       .slice(0, MAX_LISTED_MOVES)
       .map(({ service, to }, i) =>
@@ -65,6 +94,7 @@ export function manualMoveAdvice(node: Node, held: readonly string[], situation:
         ]),
     hasOtherData && 'and copy the other data to another node',
   ];
+  return { steps, needsBackups: true, hasMoves: moves.length > 0 };
 }
 
 /** One move for each group of services that a candidate can take, and the first reason why a node of the source's pool cannot. */

@@ -1,34 +1,61 @@
 import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
+import type { Move } from '../../../model/data/move.ts';
 import { clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { isSameJson } from '../../../model/same-json.ts';
+import { raftOf } from '../../../model/swarm/quorum.ts';
 import { reachableNode } from '../backups/data-nodes.ts';
 import { currentCopies } from '../data/current-copies.ts';
 import { type Verification, verificationsIn } from '../data/verification.ts';
 import { localDataHold, protectedDataOn } from '../drains/local-data.ts';
 import { checkMove, isMoveInProgress } from '../moves/moves.ts';
 import type { Node } from '../nodes.ts';
-import { isLive, type LiveSituation, type PartialPlan, type Situation } from '../situation.ts';
-import { backupsAdvice, manualMoveAdvice } from './advice.ts';
+import { isEmpty, isLive, type LiveSituation, type PartialPlan, type Situation } from '../situation.ts';
+import { backupsAdvice, moveAdvice } from './advice.ts';
+import { TWO_MANAGERS } from './forecast-step.ts';
 
 /** Decides what to report for a node that is held for its data. That changes no step: the guards still hold the node. */
 
 /** A verification takes minutes, and a move requests its own reconciliations. */
-const RECHECK_MS = 5_000;
+const RECHECK_MS = 10_000;
 
 export const dataWait = (what: string): Wait => ({ what, recheckMs: RECHECK_MS });
 
+export const moveWait = ({ service, from, to, why }: Move): Wait =>
+  dataWait(
+    why === undefined
+      ? `${service} is moving from ${from} to ${to} with its data`
+      : `the move of ${service} is being canceled: ${why}`,
+  );
+
+/** The machines whose data a rollout moves, each with its obstacles. Without any, the rollout reports on the machine itself. */
+export type SourceReports = ReadonlyMap<string, readonly string[]>;
+
 /** Turns each hold for local data into a wait while that data is on its way, and otherwise gives it usable advice. */
-export function withDataReports(plan: PartialPlan, situation: Situation): PartialPlan {
+export function withDataReports(plan: PartialPlan, sources: SourceReports, situation: Situation): PartialPlan {
   const held = plan.holds.flatMap(({ reason, machine }) => (reason === 'LocalDataHeld' && machine) || []);
-  if (held.length === 0 || !isLive(situation)) return plan;
-  const reports = plan.holds.flatMap((hold) => reportOf(hold, held, situation));
-  const waits = new Map(reports.flatMap((report) => ('recheckMs' in report ? [[report.what, report] as const] : [])));
-  return { ...plan, holds: reports.filter((report) => 'reason' in report), waits: [...waits.values(), ...plan.waits] };
+  if (held.length + sources.size === 0 || !isLive(situation)) return plan;
+  const reports = plan.holds.flatMap((hold) => reportOf(hold, held, sources, situation) ?? []);
+  const waits = [...reports.filter((report) => 'recheckMs' in report), ...plan.waits];
+  const hasTwoManagers = situation.desired.pools[0].count === 1 && raftOf(situation.swarm.members).n === 2;
+  const reported = {
+    ...plan,
+    holds: reports
+      .filter((report) => 'reason' in report)
+      .map((hold) => (hasTwoManagers ? { ...hold, why: `${hold.why}; ${TWO_MANAGERS}` } : hold)),
+    waits: [...new Map(waits.map((wait) => [wait.what, wait])).values()],
+  };
+  // An empty plan would make the cluster Ready.
+  return isEmpty(reported) ? { ...reported, waits: [dataWait('nodes with data are replaced last')] } : reported;
 }
 
-function reportOf(hold: Hold, held: readonly string[], situation: LiveSituation): Hold | Wait {
+function reportOf(
+  hold: Hold,
+  held: readonly string[],
+  sources: SourceReports,
+  situation: LiveSituation,
+): Hold | Wait | null {
   const { nodes, record, swarm } = situation;
   const node = nodes.find(({ machine }) => machine.id === hold.machine);
   if (hold.reason !== 'LocalDataHeld' || !node?.member) return hold;
@@ -38,16 +65,20 @@ function reportOf(hold: Hold, held: readonly string[], situation: LiveSituation)
   );
   if (!intent) return hold;
   const { hostname, state } = node.member;
+  const obstacles = sources.get(node.machine.id);
+  if (obstacles?.length === 0 && state !== 'down' && node.machine.state !== 'stopped') return null;
   const move = record.backups?.move;
-  if (move?.from === hostname && isMoveInProgress(move))
-    return dataWait(`${move.service} is moving from ${hostname} to ${move.to} with its data`);
+  if (move?.from === hostname && isMoveInProgress(move)) return moveWait(move);
   const verifications = verificationsIn(situation).filter(({ from }) => from === hostname);
   const hasFailed = verifications.some(({ shortfall }) => shortfall?.hasFailed);
   const report =
     (hasFailed || hasOnlyMovedData(node, situation)) && verificationReport(verifications, node, hold.what, situation);
   if (report) return report;
   if (state !== 'ready' || node.machine.engine === null) return hold;
-  return localDataHold(record.cluster, node, swarm, intent, 0, manualMoveAdvice(node, held, situation)) ?? hold;
+  const advised = localDataHold(record.cluster, node, swarm, intent, 0, moveAdvice(node, held, situation)) ?? hold;
+  return obstacles
+    ? { ...advised, why: `${advised.why}; the rollout cannot move it: ${obstacles.join('; ')}` }
+    : advised;
 }
 
 const hasOnlyMovedData = ({ machine, member }: Node, situation: LiveSituation): boolean =>

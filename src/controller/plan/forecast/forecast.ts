@@ -65,6 +65,8 @@ export function stepMs(step: Step, before: Observed, durations: Durations): numb
       return step.availability === 'drain' && hasTasks(step.node, before)
         ? (durations.drain?.ms ?? DEFAULT_MS.drain)
         : 0;
+    case 'place-service':
+      return step.withData?.verifyMs ?? 0;
     case 'promote':
     case 'demote':
     case 'remove-machine':
@@ -148,10 +150,11 @@ const swarmOf = ({ swarm }: Observed): SwarmView | null => (swarm.ok ? swarm.val
 
 /**
  * The replicated services that have a brief outage if this step drains a node, because its batch stops all their tasks
- * before replacements run. Empty for any other step. Excludes services labelled `skep.drain=surge`, which start the new
+ * before replacements run. A move interrupts its own. Excludes services labelled `skep.drain=surge`, which start the new
  * tasks first.
  */
 function servicesInterruptedBy(step: Step, batch: readonly Step[], swarm: SwarmView | null): readonly string[] {
+  if (step.kind === 'place-service') return step.withData?.services ?? [];
   if (step.kind !== 'set-node' || step.availability !== 'drain' || swarm === null) return [];
   const servicesOnNode = new Set(tasksOn(step.node, swarm).flatMap((t) => (t.state === 'running' ? t.serviceId : [])));
   const moved = swarm.services.filter((s) => s.mode === 'replicated' && servicesOnNode.has(s.id));

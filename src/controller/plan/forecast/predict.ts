@@ -9,6 +9,7 @@ import type { MachineRequest, Step } from '../../../model/step.ts';
 import type { Member, NewSwarmOptions, ServiceView, SwarmView, TaskView } from '../../../model/swarm/swarm-view.ts';
 import { isJob } from '../drains/placement.ts';
 import { labelsFor, type Node, nodesOf } from '../nodes.ts';
+import { predictMove } from './predict-move.ts';
 
 /**
  * Predicts what skep would observe after a batch of steps, for forecasts. The `with…` helpers return a modified copy of
@@ -377,6 +378,7 @@ function predictStep(observed: Observed, step: Step, desired: Desired): Observed
     }
     case 'place-service': {
       const { home, replicas } = step.to;
+      if (step.withData && home) return predictMove(observed, step.withData, home);
       return withService(observed, step.service, (s) => ({
         ...(home !== undefined && withPinnedNode(s, home)),
         ...(replicas !== undefined && { replicas }),

@@ -155,6 +155,7 @@ function planLeaving(
   // Once the server is removed from the spec, only the drain label identifies its member as managed.
   const isEmpty = isJoining(member) && member.availability === 'pause' && !hasTasks(member, swarm);
   if (isEmpty && isManagedMember(member, situation.record.spec)) return remove(why);
+  if (leavingNode.hold) return leavingNode.hold;
   if (announced?.hold) return announced.hold;
   if (announced?.after) {
     const what = `${machine.id}: ${why}; it is drained once ${announced.after}`;

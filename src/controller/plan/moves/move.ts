@@ -102,12 +102,14 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
       cancelMove(
         move,
         now,
-        `the downtime limit of ${describeDuration(move.limitMs)} (--max-downtime) was reached${move.trouble ? `: ${move.trouble}` : ''}`,
+        `the downtime limit of ${describeDuration(move.limitMs)} (${limitNameOf(move)}) was reached${move.trouble ? `: ${move.trouble}` : ''}`,
       ),
     );
   if (isInDowntime && observation.obstacle !== null) return planOf(cancelMove(move, now, observation.obstacle));
   return planPhase(move, observation, service);
 }
+
+const limitNameOf = ({ rollout }: Move): string => (rollout ? 'rollout.maxDowntime' : '--max-downtime');
 
 const DOWNTIME_PHASES: readonly Move['phase'][] = ['stop', 'last-copy', 'last-bring', 'start'];
 
@@ -216,7 +218,7 @@ function planPhase(
           next: cancelMove(
             move,
             now,
-            `an incremental copy takes ${describeDuration(elapsedMs)}, which exceeds the downtime limit of ${describeDuration(move.limitMs)}; raise --max-downtime, or retry when the service writes less`,
+            `an incremental copy takes ${describeDuration(elapsedMs)}, which exceeds the downtime limit of ${describeDuration(move.limitMs)}; raise ${limitNameOf(move)}, or retry when the service writes less`,
           ),
           placement: null,
         };

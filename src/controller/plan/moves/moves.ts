@@ -1,6 +1,6 @@
 import { fail } from '../../../base/result.ts';
 import type { BackupsRecord } from '../../../model/data/backups.ts';
-import { type Move, servicesInMove } from '../../../model/data/move.ts';
+import { lastRequestOf, type Move, type MoveOrder, servicesInMove } from '../../../model/data/move.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
@@ -41,16 +41,17 @@ export const withoutEmptied = ({ emptied: _, ...move }: Move): Move => move;
  * Advances the move in progress, else removes the containers of a finished one, else starts the next requested one.
  * Only one move runs at a time, and no backup or restore starts meanwhile. Null if no move is requested, or other work
  * must finish first.
+ * @param order what the rollout decided about the move that it has started
  */
-export function planMoves(situation: LiveSituation): MovesPlan | null {
+export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPlan | null {
   const { record, now, desired } = situation;
   const { work } = record.backups ?? {};
   const move = record.backups?.move && withoutEmptied(record.backups.move);
   if (move && isMoveInProgress(move)) {
     const updatedMove = desired.spec.spec.backups
-      ? applyCancellation(move, record.intents, now)
+      ? applyOrder(applyCancellation(move, record.intents, now), order, now)
       : cancelMove(move, now, 'spec.backups was removed from the cluster spec');
-    return updatedMove === move ? advanceMove(move, situation) : recordPhase(updatedMove, situation);
+    return updatedMove === move ? advanceMove(move, situation, order) : recordPhase(updatedMove, situation);
   }
   // A move has containers on both nodes.
   if (move && work?.isOver && work.service === move.service && (work.act.kind === 'aside' || 'isOfMove' in work.act)) {
@@ -61,7 +62,7 @@ export function planMoves(situation: LiveSituation): MovesPlan | null {
   }
   const request = work
     ? undefined
-    : record.intents.find((intent) => intent.kind === 'move' && intent.at > (move?.asked ?? 0));
+    : record.intents.find((intent) => intent.kind === 'move' && intent.at > lastRequestOf(move));
   return request
     ? { steps: [], nextRecord: { move: startMove(request, situation) }, requeueAfterMs: REQUEUE_MS }
     : null;
@@ -73,12 +74,32 @@ export function planMoves(situation: LiveSituation): MovesPlan | null {
  * canceled or over.
  */
 function applyCancellation(move: Move, intents: readonly Intent[], now: number): Move {
-  const { service, from, asked } = move;
+  const { service, from, rollout } = move;
   const cancelRequest = intents.find(
-    (intent) => intent.kind === 'move' && intent.service === service && intent.to === from && intent.at > asked,
+    (intent) =>
+      intent.kind === 'move' && intent.service === service && intent.to === from && intent.at > lastRequestOf(move),
   );
   const next = cancelRequest ? cancelMove(move, now, `canceled by ${cancelRequest.by}`) : move;
-  return next === move || !cancelRequest ? move : { ...next, asked: cancelRequest.at };
+  if (next === move || !cancelRequest) return move;
+  return rollout ? { ...next, rollout: { lastRequest: cancelRequest.at } } : { ...next, asked: cancelRequest.at };
+}
+
+/** Cancels or postpones the move as the rollout has ordered. Otherwise returns the same object. */
+function applyOrder(move: Move, order: MoveOrder | undefined, now: number): Move {
+  if (order?.kind === 'cancel') return cancelMove(move, now, order.why);
+  return order?.kind === 'postpone' ? postpone(move, now, order.why) : move;
+}
+
+/** Cancels a rollout's move so that it can start again. Returns the same object once its service has been stopped. */
+const postpone = (move: Move, now: number, reason: string): Move =>
+  move.rollout && (move.phase === 'copy' || move.phase === 'bring')
+    ? { ...cancelMove(move, now, reason), rollout: { ...move.rollout, isPostponed: true } }
+    : move;
+
+/** The initial state of the move that a rollout has ordered. */
+export function startRolloutMove(order: Extract<MoveOrder, { kind: 'start' }>, situation: LiveSituation): Move {
+  const lastRequest = lastRequestOf(situation.record.backups?.move);
+  return { ...startMove({ ...order, at: situation.now }, situation), rollout: { lastRequest } };
 }
 
 /** As `mayMove`, with what only the controller knows: the last backups, and the constraints in the compose files. */
@@ -91,8 +112,11 @@ export function checkMove(service: string, to: string, situation: LiveSituation)
   return conflict === null ? movable : fail(conflict);
 }
 
-/** The initial state of a requested move. A move that is not possible starts in the phase `over`, with the reason. */
-function startMove({ service = '', to = '', at: requestedAt, limitMs = 0 }: Intent, situation: LiveSituation): Move {
+/** The initial state of a move. A move that is not possible starts in the phase `over`, with the reason. */
+function startMove(
+  { service = '', to = '', at: requestedAt, limitMs = 0 }: Pick<Intent, 'service' | 'to' | 'at' | 'limitMs'>,
+  situation: LiveSituation,
+): Move {
   const { now, swarm, nodes } = situation;
   const common = { asked: requestedAt, limitMs, since: now, roundAt: now, rounds: 0, failures: 0 };
   const movable = checkMove(service, to, situation);
@@ -146,14 +170,19 @@ function composeConstraintConflict(
  * Advances the move in progress. While its phase continues, the recorded work is started and polled. A new phase or
  * attempt is only recorded, and its work starts in the next reconciliation.
  */
-function advanceMove(move: Move, situation: LiveSituation): MovesPlan {
+function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | undefined): MovesPlan {
   const work = situation.record.backups?.work;
   const result = work ? workResultOf(work, situation) : null;
   const problem = work && workErrorOf(work, situation);
   const images = checkImages(move, situation);
   if (images.failure?.isCertain) return recordPhase(cancelMove(move, situation.now, images.failure.why), situation);
+  // Nobody watches a rollout's move, so it needs a confirmed image.
+  if (images.failure && move.rollout) return recordPhase(postpone(move, situation.now, images.failure.why), situation);
+  const isRoundOver = move.phase === 'bring' && result?.problem === null;
+  if (isRoundOver && move.rounds > 0 && order?.kind === 'postpone-stop')
+    return recordPhase(postpone(move, situation.now, order.why), situation);
   // A round of copying does not end, and so the service does not stop, before the images are checked.
-  const isWaiting = images.isPending && move.phase === 'bring' && result?.problem === null;
+  const isWaiting = isRoundOver && (images.isPending || order?.kind === 'wait');
   const { next, placement, others } = planMove(
     problem ? { ...move, trouble: problem } : move,
     observeMove(move, situation, isWaiting ? null : result),
@@ -242,7 +271,7 @@ function newVolumeUser(move: Move, { services }: SwarmView): string | null {
  * Why the move must not continue, if a job is using its volumes. Otherwise null. skep does not interrupt a job, and the
  * final copy would miss its writes.
  */
-function runningJob(move: Move, swarm: SwarmView): string | null {
+export function runningJob(move: Pick<Move, 'service' | 'sources'>, swarm: SwarmView): string | null {
   const job = jobsInMove(move, swarm).find(({ id }) =>
     swarm.tasks.some((task) => task.serviceId === id && task.nodeId !== null && occupiesNode(task)),
   );

@@ -6,6 +6,7 @@ import type { Blocker, ClusterView, EngineView } from '../../../model/observed.t
 import { traitsOf, usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { Recovery } from '../../../model/recovery.ts';
 import { isExpired } from '../nodes.ts';
+import { replacementWarnings } from './moving-data.ts';
 import { type DoubtfulLoss, planOtherManagers, type RecoveryRefusal, returnedServers } from './other-managers.ts';
 
 /** The steps for the operator to confirm, or the reason why recovery is refused. */
@@ -74,6 +75,7 @@ export function proposeSurvivor(
       removes: othersPlan.removes,
     },
     steps: [
+      ...replacementWarnings(view.record, othersPlan.removes),
       ...(view.infrastructure.machines.some((m) => m.id === survivor && isExpired(m))
         ? [`skep restarts ${survivor} to renew its certificate, which expired while the node was down`]
         : []),

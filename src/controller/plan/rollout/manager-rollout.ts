@@ -7,6 +7,17 @@ import { isDemoted } from './in-progress.ts';
 import { isRemovalHeld, type PoolSnapshot } from './pool-snapshots.ts';
 import { OUTDATED_REASON } from './workers-turn.ts';
 
+interface ManagerRolloutLimits {
+  /** The replacement for the next outdated manager may be created. */
+  readonly mayPrepare: boolean;
+  /** No further manager is replaced. */
+  readonly isAborted: boolean;
+  /** A machine may be created for the data of an outdated manager. */
+  readonly hasDataTurn?: boolean;
+  /** See `DataTurn`. */
+  readonly unneeded?: Node | undefined;
+}
+
 interface ManagerRolloutPlan {
   /** Nodes that have left Raft or never joined it. */
   readonly leavingNodes: readonly LeavingNode[];
@@ -20,14 +31,12 @@ interface ManagerRolloutPlan {
  * Decides which managers to demote, which nodes of their pool to remove, and whether to create a replacement. The pool
  * has at most one extra machine (its surge). A new manager must be reachable before an old one is demoted, and only
  * nodes outside Raft are drained and removed (safety.md 2).
- * @param mayPrepare the replacement for the next outdated manager may be created
- * @param isAborted no further manager is replaced
  */
 export function planManagerRollout(
   snapshot: PoolSnapshot,
   swarm: SwarmView,
   record: ClusterRecord,
-  { mayPrepare, isAborted }: { readonly mayPrepare: boolean; readonly isAborted: boolean },
+  { mayPrepare, isAborted, hasDataTurn = false, unneeded }: ManagerRolloutLimits,
 ): ManagerRolloutPlan {
   const { pool, poolNodes, outdated } = snapshot;
   const order = sortByRemovalOrder(poolNodes, outdated);
@@ -40,12 +49,12 @@ export function planManagerRollout(
   // Every outdated manager retires first, then as many others as still exceed the declared count, held ones last.
   const retiring = leaderLast
     .sort((a, b) => Number(outdated.has(b)) - Number(outdated.has(a)) || Number(held.has(a)) - Number(held.has(b)))
-    .filter((node, i) => outdated.has(node) || i < excessCount);
+    .filter((node, i) => (unneeded ? node === unneeded : outdated.has(node) || i < excessCount));
   const demoted = order.filter(isDemoted);
   const awaitingPromotion = order.filter((node) => wasNeverManager(node, record));
   const hasOutdated = inRaft.some((node) => outdated.has(node));
   // While an outdated manager remains, one extra manager is needed to replace it.
-  const neededCount = Math.max(0, pool.count + (hasOutdated && !isAborted ? 1 : 0) - inRaft.length);
+  const neededCount = Math.max(0, pool.count + (hasOutdated && !isAborted && !unneeded ? 1 : 0) - inRaft.length);
   const upToDate = awaitingPromotion.filter((node) => !outdated.has(node));
   const surplus = upToDate.slice(0, Math.max(0, upToDate.length - neededCount));
   const leavingNodes: LeavingNode[] = [
@@ -64,8 +73,8 @@ export function planManagerRollout(
   ];
   const raft = raftOf(swarm.members);
   const isRaftHealthy = raft.n === pool.count && raft.reachable === raft.n && !isManagerChangeInProgress(raft);
-  const needsReplacement = poolNodes.length === pool.count && snapshot.replaceable.length > 0;
-  const surge = mayPrepare && isRaftHealthy && needsReplacement ? 1 : 0;
+  const needsReplacement = hasDataTurn || (mayPrepare && snapshot.replaceable.length > 0);
+  const surge = poolNodes.length === pool.count && isRaftHealthy && needsReplacement ? 1 : 0;
   return { leavingNodes, retiring, surge };
 }
 

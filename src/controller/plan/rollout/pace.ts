@@ -176,6 +176,9 @@ export function nextRollout(
           state: previous === null || previous.state === 'fresh' ? 'fresh' : 'well',
           since: now,
           weak: health.weak,
+          // A deployment changes the spec too, and must not repeat a move.
+          ...(previous?.moves && { moves: previous.moves }),
+          ...(previous?.surgeFor && { surgeFor: previous.surgeFor }),
         };
   const healthyState = current.state === 'fresh' ? 'fresh' : 'well';
   // While members are `unknown`, neither a regression nor a recovery is recorded. No further replacement starts until

@@ -129,7 +129,7 @@ function nodeReplacementHold(
 }
 
 /** The swarm with an additional empty node like this one. */
-function withSurgeNode(member: Member, swarm: SwarmView): SwarmView {
+export function withSurgeNode(member: Member, swarm: SwarmView): SwarmView {
   const id = `${member.id}-next` as NodeId;
   const { [LABEL.intent]: _, ...labels } = member.labels;
   return { ...swarm, members: [...swarm.members, { ...member, id, hostname: id, availability: 'active', labels }] };

@@ -7,6 +7,7 @@ import type { CheckedNode } from '../healing/circuit-breaker.ts';
 import { type LeavingNode, manualAvailabilityHold, type Retiring } from '../leaving-nodes.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 import type { LiveSituation, PartialPlan, Situation } from '../situation.ts';
+import { type DataTurn, type DataTurnInput, withDataSurgeDeclared } from './data-turn.ts';
 import { withExpectedPorts } from './expected-ports.ts';
 import { planHoldBack } from './hold-back.ts';
 import { isCanaryNewest, isReplacementInProgress, sparesIn } from './in-progress.ts';
@@ -74,12 +75,14 @@ export interface RolloutPlan extends PartialPlan, Retiring {
  * the rollout state to persist.
  * @param nodes excluding those that healing removes
  * @param checked all nodes, with their health
+ * @param planData plans the outdated nodes that have data
  */
-export function planRollout(
+export function planRollout<Turn extends DataTurn>(
   situation: LiveSituation,
   nodes: readonly Node[],
   checked: readonly CheckedNode[],
-): RolloutPlan {
+  planData: (input: DataTurnInput) => Turn,
+): RolloutPlan & { readonly data: Turn } {
   const { desired, record, now, mayShrink } = situation;
   const pools = poolSnapshotsOf(situation, nodes);
   const restartState = observeRestarts(situation, pools);
@@ -91,13 +94,17 @@ export function planRollout(
       (snapshot) => snapshot.outdated.size > 0 || snapshot.poolNodes.some((node) => isStale(node) || isReturning(node)),
     );
   const health = rolloutHealthOf(pools, situation);
+  const withSurge = pools.map((pool) => withDataSurgeDeclared(pool, situation));
+  const healthWithSurge = withSurge.every((pool) => pools.includes(pool))
+    ? health
+    : rolloutHealthOf(withSurge, situation);
   const isSpecChanged = record.specHash !== desired.specHash;
   const exemptions = { isSpecChanged, forcedAt: forcedRolloutIntent(record)?.at ?? null };
   const hasTouchedNodes = record.rollout !== null && record.rollout.state !== 'fresh';
   const updatedRollout =
     hasRemainingNodes || hasTouchedNodes
       ? withExpectedPorts(
-          withPriorOutages(nextRollout(record.rollout, health, { isSpecChanged, now }), situation),
+          withPriorOutages(nextRollout(record.rollout, healthWithSurge, { isSpecChanged, now }), situation),
           situation,
           exemptions,
         )
@@ -107,9 +114,19 @@ export function planRollout(
   const finalCheck = hasRemainingNodes ? null : checks.network;
   const next = nextPoolOf(pools);
   const gate = next && mayShrink ? gateFor(situation, next, pools, checks) : CLOSED_GATE;
+  const rollout = hasRemainingNodes || finalCheck ? updatedRollout : null;
+  const data = planData({
+    pools,
+    rollout,
+    isTurn: next === null,
+    gateFor: (snapshot) =>
+      mayShrink
+        ? gateFor(situation, { snapshot, isCanary: false }, pools, { ...checks, health: healthWithSurge })
+        : CLOSED_GATE,
+  });
   const windowHold = maintenanceWindowHold(situation, 'remove healthy nodes');
   const poolPlans = pools.map((pool) =>
-    planPoolRollout(situation, pool, checked, { next, gate, isWindowOpen: windowHold === null }),
+    planPoolRollout(situation, pool, checked, { next, gate, data, isWindowOpen: windowHold === null }),
   );
   const undeclared = planUndeclared(nodes, pools, windowHold === null);
   const hasDeferredRemovals = poolPlans.some((plan) => plan.kept > 0) || undeclared.kept > 0;
@@ -155,7 +172,8 @@ export function planRollout(
       ...restarts.waits,
       ...(finalCheck && 'recheckMs' in finalCheck ? [finalCheck] : []),
     ],
-    rollout: hasRemainingNodes || finalCheck ? updatedRollout : null,
+    rollout,
+    data,
     ...(restarts.records && { restarts: restarts.records }),
   };
 }
@@ -175,7 +193,7 @@ const isServing = (node: Node): boolean => node.member?.state === 'ready' && nod
 
 function gateFor(
   situation: Situation,
-  { snapshot, isCanary }: NextPool,
+  { snapshot, isCanary }: Pick<NextPool, 'snapshot' | 'isCanary'>,
   pools: readonly PoolSnapshot[],
   checks: Pick<GateInput, 'health' | 'network'>,
 ): RolloutGate {
@@ -200,14 +218,21 @@ function planPoolRollout(
   { record, swarm, mayShrink }: LiveSituation,
   snapshot: PoolSnapshot,
   checked: readonly CheckedNode[],
-  { next, gate, isWindowOpen }: { next: NextPool | null; gate: RolloutGate; isWindowOpen: boolean },
+  {
+    next,
+    gate,
+    data,
+    isWindowOpen,
+  }: { next: NextPool | null; gate: RolloutGate; data: DataTurn; isWindowOpen: boolean },
 ): PoolRolloutPlan {
   const { name } = snapshot.pool;
   const isNext = next?.snapshot === snapshot;
   const mayStart = isNext && gate.open;
   const mayPrepare = isNext && (gate.open || gate.mayPrepare === true);
   const aborted = isAborted(record) !== null;
-  const spares = mayStart || isReplacementInProgress(snapshot) ? [] : sparesIn(snapshot);
+  const hasDataTurn = data.surgePool === name;
+  const unneeded = snapshot.poolNodes.find((node) => node === data.unneeded);
+  const spares = mayStart || hasDataTurn || isReplacementInProgress(snapshot) ? [] : sparesIn(snapshot);
   if (name === MANAGERS)
     return {
       pool: name,
@@ -219,7 +244,7 @@ function planPoolRollout(
           : [...snapshot.outdated].flatMap((node) =>
               manualAvailabilityHold(record.cluster, node, `replace ${node.machine.id}`),
             ),
-      ...planManagerRollout(snapshot, swarm, record, { mayPrepare, isAborted: aborted }),
+      ...planManagerRollout(snapshot, swarm, record, { mayPrepare, isAborted: aborted, hasDataTurn, unneeded }),
     };
   const limits: WorkerRolloutLimits = {
     // A replacement that started within a window is completed: one old node leaves for each new one.
@@ -229,7 +254,13 @@ function planPoolRollout(
     mayRemoveUnavailable: mayShrink && !aborted,
     keepSpares: !aborted,
   };
-  return { pool: name, waiting: spares, retiring: [], ...planWorkers(record.cluster, snapshot, limits, checked) };
+  const workers = planWorkers(
+    record.cluster,
+    unneeded ? { ...snapshot, excess: [unneeded] } : snapshot,
+    limits,
+    checked,
+  );
+  return { pool: name, waiting: spares, retiring: [], ...workers, ...(hasDataTurn && { surge: 1 }) };
 }
 
 /**

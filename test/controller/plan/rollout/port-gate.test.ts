@@ -65,7 +65,7 @@ function situationOf(scenario: Scenario) {
 
 function planOf(scenario: Scenario) {
   const situation = situationOf(scenario);
-  const { surge, holds, waits, rollout } = planRollout(situation, situation.nodes, []);
+  const { surge, holds, waits, rollout } = planRollout(situation, situation.nodes, [], () => ({}));
   return { continues: surge.get('web') === 1, holds, waits: waits.map(({ what }) => what), rollout };
 }
 

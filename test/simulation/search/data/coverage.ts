@@ -49,6 +49,10 @@ export const ABOUT: About = {
     least: 50,
     isIn: (ran) => isEver(ran, ({ phase, others }) => phase === 'aside' && others !== undefined),
   },
+  'a rollout moves a service': {
+    least: 40,
+    isIn: (ran) => isEver(ran, ({ phase, rollout }) => phase === 'aside' && rollout !== undefined),
+  },
   'a move is given up': { least: 50, isIn: (ran) => isEver(ran, ({ phase }) => phase === 'tidy') },
   'a service goes on where it was': { least: 20, isIn: (ran) => isEver(ran, ({ phase }) => phase === 'return') },
   'the work of a move fails': { least: 50, isIn: (ran) => isEver(ran, ({ trouble }) => trouble !== undefined) },

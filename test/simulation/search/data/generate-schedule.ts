@@ -66,7 +66,10 @@ export function generateDataScenario(seed: number): Scenario {
   const story = { seed, files: { 'alpha.yaml': JSON.stringify(document) }, events, quietAt };
   const lossDice = diceOf(seededRandom(seed ^ LOSS_STREAM));
   const extend = shares ? null : lossDice.pick([null, null, null, withReinstalls, withRename]);
-  const extended = extend?.(story, document, lossDice) ?? story;
+  const extended =
+    seed % 5 === 4 && !shares
+      ? withRollout(story, document, compose, lossDice)
+      : (extend?.(story, document, lossDice) ?? story);
   return { ...extended, events: extended.events.toSorted((a, b) => a.at - b.at) };
 }
 
@@ -95,6 +98,45 @@ function withReinstalls(story: Scenario, document: Written, dice: Dice): Scenari
     events: [...possible, ...reinstalls, decision(story.quietAt, dice)],
   };
 }
+
+/** The machines change under `moveData`, and the story's events happen during that rollout. */
+function withRollout(story: Scenario, drawn: Written, files: readonly string[], { pick, between }: Dice): Scenario {
+  // A volume without a backup method would hold the rollout.
+  const stacksOf = (names: readonly string[]) => [
+    { name: 'shop', watch: '30s', compose: names.map((name) => name.replace('.home.', '.saved.')) },
+  ];
+  const document = withSpec(drawn, {
+    ...pick([{ workers: [] }, { workers: [{ name: 'web', count: 1 }] }, {}]),
+    managers: { count: 1 },
+    health: { unhealthyAfter: '2m' },
+    rollout: { moveData: true, settle: '2s', maxDowntime: pick(['5m', '5m', '5m', '2s']) },
+    stacks: stacksOf(files),
+  });
+  const on = (machine: string): Written =>
+    withSpec(document, { simulated: { bootTime: '2s', machines: { managers: machine, web: machine } } });
+  const changed = on(pick(['new', 'new', 'new', 'data-never-starts', 'data-crashes']));
+  const interruption = pick([
+    ...[changed, changed, document, on('newer')],
+    withSpec(changed, { rollout: { moveData: false } }),
+    withSpec(changed, { maintenance: { windows: [{ start: '0 3 * * *', duration: '1h' }] } }),
+    withSpec(changed, { stacks: stacksOf(files.map((name) => name.replace('.1.', '.2.'))) }),
+  ]);
+  const events = story.events.map((event) => (event.at > STANDS_MS ? { ...event, at: event.at + ROLLOUT_MS } : event));
+  return {
+    ...story,
+    files: { 'alpha.yaml': JSON.stringify(document) },
+    events: [
+      ...events,
+      timed(ROLLOUT_MS, edit(changed)),
+      timed(ROLLOUT_MS + between(5_000, 2 * MINUTE), edit(interruption)),
+    ],
+    quietAt: story.quietAt + ROLLOUT_MS,
+    leastRecheckMs: 5_000,
+  };
+}
+
+/** Each service has its first backup by then. */
+const ROLLOUT_MS = 3 * MINUTE;
 
 /** The stack gets another name, and so do its services and volumes. */
 function withRename(story: Scenario, document: Written, dice: Dice): Scenario {

@@ -1,0 +1,48 @@
+import { SKEP } from '../../../model/commands.ts';
+import { addressDigestOf } from '../../../model/data/move.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
+import type { Hold } from '../../../model/hold.ts';
+import { traitsOf } from '../../../model/provider-traits.ts';
+import { nodeNamed } from '../data/users.ts';
+import { hasGuardedData } from '../drains/local-data.ts';
+import type { LeavingNode } from '../leaving-nodes.ts';
+import { isLeaving, type Node } from '../nodes.ts';
+import type { LiveSituation } from '../situation.ts';
+import { isOutdatedNode } from './advice.ts';
+
+/**
+ * Holds the drain of a rollout's last source until an operator confirms that clients use another address. Until then,
+ * both nodes serve the published ports. Nobody needs to act where skep forwards the ports itself.
+ */
+export function withAddressHold(leaving: LeavingNode, situation: LiveSituation): LeavingNode {
+  const { record, desired, swarm, nodes } = situation;
+  const { node } = leaving;
+  const move = record.rollout?.moves?.findLast(({ from, why }) => from === node.member?.hostname && why === undefined);
+  if (!move || isLeaving(node) || node.member?.state === 'down' || !isOutdatedNode(node, situation)) return leaving;
+  if (traitsOf(desired.spec).usesLocalEngine || desired.spec.spec.aws?.balancer) return leaving;
+  const change = addressDigestOf(move);
+  const isConfirmed = record.intents.some((intent) => intent.kind === 'confirm-change' && intent.change === change);
+  const hasPorts = swarm.services.some(({ ports = [], hostPorts }) => ports.length + hostPorts.length > 0);
+  const hasOtherSource = nodes.some(
+    (other) => other.pool?.rollout.moveData && isOutdatedNode(other, situation) && hasGuardedData(other, situation),
+  );
+  if (isConfirmed || !hasPorts || hasOtherSource || hasGuardedData(node, situation)) return leaving;
+  const destination = nodeNamed(move.to, situation);
+  const newAddress = destination ? addressOf(destination) : 'another node';
+  const hold: Hold = {
+    reason: 'ReplacementHeld',
+    what: `remove ${node.machine.id}`,
+    why: `its data has moved, but clients may still use its address ${addressOf(node)} instead of ${newAddress}`,
+    ...clearedBy(
+      commandStep(
+        `point your DNS records or your static IP address to ${newAddress}, wait until cached records have expired, and run `,
+        SKEP.confirm(record.cluster, change),
+      ),
+    ),
+    change,
+    ask: 'confirm-change',
+  };
+  return { ...leaving, hold };
+}
+
+const addressOf = ({ machine }: Node): string => machine.publicAddress ?? machine.address ?? machine.id;

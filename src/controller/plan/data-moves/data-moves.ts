@@ -1,0 +1,217 @@
+import type { MoveOrder } from '../../../model/data/move.ts';
+import { holdKind } from '../../../model/hold.ts';
+import type { Rollout } from '../../../model/record.ts';
+import { hostnameOf } from '../backups/disk-identity.ts';
+import { verificationsIn } from '../data/verification.ts';
+import { hasGuardedData } from '../drains/local-data.ts';
+import { isMoveInProgress, runningJob } from '../moves/moves.ts';
+import { isAvailable, isLeaving, type Node } from '../nodes.ts';
+import { type DataTurn, type DataTurnInput, hasDataSurge } from '../rollout/data-turn.ts';
+import { isDemoted } from '../rollout/in-progress.ts';
+import type { PoolSnapshot } from '../rollout/pool-snapshots.ts';
+import { type LiveSituation, merge, operatorHold, type PartialPlan } from '../situation.ts';
+import { type Attempt, attemptHold, withAttempt } from './attempts.ts';
+import { forecastSteps } from './forecast-step.ts';
+import { dataToMoveOn, judgeNode, servicesOfGroups } from './judge.ts';
+import { changeInProgress, healthProblemsOf, urgentWork } from './readiness.ts';
+import { dataWait, moveWait, type SourceReports, verificationReport } from './report.ts';
+import { superviseMove } from './supervise.ts';
+
+/**
+ * With `rollout.moveData`, replaces the outdated nodes that have data, the sources, last and one at a time. A source gets
+ * one extra node in its pool, the destination. Its groups move there, and each is verified before the next starts.
+ */
+
+export interface DataMovesPlan extends DataTurn, Partial<PartialPlan> {
+  readonly rollout: Rollout | null;
+  readonly order?: MoveOrder | undefined;
+  readonly sources: SourceReports;
+}
+
+interface Source {
+  readonly node: Node;
+  readonly snapshot: PoolSnapshot;
+  readonly destination: Node | undefined;
+}
+
+/** The decision about one source. */
+interface Decision extends Partial<PartialPlan>, Pick<DataMovesPlan, 'surgePool' | 'order'> {
+  /** True: its data does not move until an operator acts or a window opens, so it needs no empty destination. */
+  readonly isBlocked?: true;
+  readonly obstacles?: readonly string[];
+  /** Recorded if that costs a destination, whose removal may clear the cause. Otherwise skep would launch another. */
+  readonly failure?: string;
+  readonly attempt?: Attempt;
+}
+
+export function planDataMoves(situation: LiveSituation, input: DataTurnInput): DataMovesPlan {
+  const { rollout } = input;
+  const { record, swarm } = situation;
+  const move = record.backups?.move;
+  const sources = sourcesIn(input, situation);
+  const automatic = sources.filter(({ snapshot }) => snapshot.pool.rollout.moveData);
+  const unchanged = { rollout, sources: new Map(automatic.map(({ node }) => [node.machine.id, []])) };
+  // The record has the emptied copies one reconciliation after the move.
+  if (move && (isMoveInProgress(move) || move.emptied !== undefined)) {
+    const waits = automatic.length > 0 ? [moveWait(move)] : [];
+    return { ...unchanged, waits, order: move.rollout && superviseMove(move, situation) };
+  }
+  if (rollout === null || swarm.members.some(({ state }) => state === 'unknown')) return unchanged;
+  const verifications = automatic.length > 0 ? verificationsIn(situation) : [];
+  const { node: waiting } =
+    automatic.find(({ node }) => verifications.some(({ from }) => from === hostnameOf(node))) ?? automatic[0] ?? {};
+  const report = waiting && verificationReport(verifications, waiting, `replace ${waiting.machine.id}`, situation);
+  if (report) return { ...unchanged, ...('reason' in report ? { holds: [report] } : { waits: [report] }) };
+  return planSources(sources, { ...input, rollout }, situation);
+}
+
+/** The sources in the order of their replacement: one that has begun, then the managers with their leader last, then the workers. */
+function sourcesIn({ pools, rollout }: DataTurnInput, situation: LiveSituation): readonly Source[] {
+  const hasBegun = ({ machine }: Node): boolean => machine.id === rollout?.surgeFor;
+  const isLeader = ({ member }: Node): boolean => member?.manager?.leader === true;
+  return pools
+    .flatMap((snapshot) =>
+      [...snapshot.outdated]
+        .filter((node) => (snapshot.pool.rollout.moveData || hasBegun(node)) && hasGuardedData(node, situation))
+        .sort((a, b) => Number(isLeader(a)) - Number(isLeader(b)))
+        .map((node) => ({ node, snapshot, destination: destinationOf(node, snapshot, situation) })),
+    )
+    .sort((a, b) => Number(hasBegun(b.node)) - Number(hasBegun(a.node)));
+}
+
+/**
+ * The up-to-date node to which some of the source's data has gone, or from which it came before a revert. Otherwise the
+ * newest one without data, while the pool exceeds its count.
+ */
+function destinationOf(source: Node, snapshot: PoolSnapshot, situation: LiveSituation): Node | undefined {
+  const { poolNodes, outdated, pool } = snapshot;
+  const hostname = hostnameOf(source);
+  const partners = (situation.record.rollout?.moves ?? []).flatMap(({ from, to }) =>
+    from === hostname ? to : to === hostname ? from : [],
+  );
+  const candidates = poolNodes
+    .filter((node) => !outdated.has(node) && !isLeaving(node) && !(pool.role === 'manager' && isDemoted(node)))
+    .sort((a, b) => b.machine.createdAt - a.machine.createdAt);
+  return (
+    candidates.find((node) => partners.includes(hostnameOf(node)) && hasGuardedData(node, situation)) ??
+    (hasDataSurge(snapshot, situation) ? candidates.find((node) => !hasGuardedData(node, situation)) : undefined)
+  );
+}
+
+type Turn = DataTurnInput & { readonly rollout: Rollout };
+
+/** Lets the first source that is not blocked proceed, once the empty destination of a blocked one has been removed. */
+function planSources(sources: readonly Source[], turn: Turn, situation: LiveSituation): DataMovesPlan {
+  const { surgeFor, ...rollout } = turn.rollout;
+  const begun = sources.find(
+    ({ node, snapshot }) => node.machine.id === surgeFor && snapshot.poolNodes.length > snapshot.pool.count,
+  );
+  const decided: (Source & Decision)[] = [];
+  for (const source of sources) {
+    const isNext = begun ? source === begun : decided.every(({ isBlocked }) => isBlocked);
+    decided.push({ ...source, ...decide(source, isNext, turn, situation) });
+  }
+  const current = begun ? decided[0] : decided.find(({ isBlocked }) => !isBlocked);
+  const { surgePool, order, destination, isBlocked, failure } = current ?? {};
+  const empty = isBlocked && destination && !hasGuardedData(destination, situation) ? destination : undefined;
+  const unneeded =
+    begun?.snapshot.poolNodes.find((node) => isLeaving(node) && !begun.snapshot.outdated.has(node)) ?? empty;
+  const attempt =
+    current && empty && failure !== undefined
+      ? {
+          volumes: volumesOn(current.node, situation),
+          from: hostnameOf(current.node),
+          to: hostnameOf(empty),
+          why: failure,
+        }
+      : current?.attempt;
+  // A machine that was requested may not be listed yet.
+  const hasSurge = current && (begun || surgePool || order || current.node.machine.id === surgeFor);
+  const next = hasSurge ? { ...rollout, surgeFor: current.node.machine.id } : rollout;
+  return {
+    ...merge(...decided),
+    ...(surgePool && { surgePool }),
+    ...(unneeded && { unneeded }),
+    order,
+    rollout: attempt ? withAttempt(next, attempt, situation) : next,
+    sources: new Map(
+      decided.flatMap(({ node, snapshot, obstacles = [] }) =>
+        snapshot.pool.rollout.moveData ? [[node.machine.id, obstacles] as const] : [],
+      ),
+    ),
+  };
+}
+
+const volumesOn = (node: Node, situation: LiveSituation): readonly string[] =>
+  dataToMoveOn(node, situation).map(({ name }) => name);
+
+const blockedBy = (obstacles: readonly string[]): Decision => ({
+  isBlocked: true,
+  obstacles,
+  failure: obstacles.join('; '),
+});
+
+const waitFor = ({ machine }: Node, reason: string): Decision => ({
+  waits: [dataWait(`the data of ${machine.id} does not move yet: ${reason}`)],
+});
+
+/** @param isNext false if another source goes first */
+function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSituation): Decision {
+  const { node, snapshot, destination } = source;
+  const { record, swarm, desired, facts, now } = situation;
+  const { pool } = snapshot;
+  if (!pool.rollout.moveData) return { isBlocked: true };
+  const volumes = volumesOn(node, situation);
+  const hold = operatorHold(record.cluster, node, 'replace') ?? attemptHold(node, volumes, situation);
+  if (hold) return { isBlocked: true, holds: [hold] };
+  const change = changeInProgress(
+    swarm.services.filter(({ localData }) => localData.some((name) => volumes.includes(name))),
+    situation,
+  );
+  if (change !== null) return waitFor(node, change);
+  const { groups, obstacles } = judgeNode(node, situation);
+  if (!desired.spec.spec.backups) return blockedBy(['the cluster has no spec.backups', ...obstacles]);
+  if (obstacles.length > 0) return blockedBy(obstacles);
+  if (groups.length === 0)
+    return blockedBy(['no service uses the data that has moved, so that move cannot be verified']);
+  if (!isNext || !(turn.isTurn || destination)) return {};
+  if (!destination && hasDataSurge(snapshot, situation))
+    return blockedBy([`pool ${pool.name} already exceeds its count, and has no up-to-date node without data`]);
+
+  const gate = turn.gateFor(snapshot);
+  if (!gate.open && gate.hold) {
+    const isWished = gate.hold.isWished ?? holdKind(gate.hold.reason).isWished;
+    return { isBlocked: true, holds: [gate.hold], ...(!isWished && { failure: gate.hold.why }) };
+  }
+  if (!gate.open) return { waits: gate.wait ? [gate.wait] : [] };
+  const services = servicesOfGroups(groups, swarm);
+  const problems = healthProblemsOf(node, services, situation);
+  const isPatient = !facts.isForecast && now < turn.rollout.since + pool.health.unhealthyAfterMs;
+  if (problems.length > 0) return isPatient ? waitFor(node, problems.join('; ')) : blockedBy(problems);
+  const urgent = urgentWork(services, situation);
+  return urgent === null ? proceed(source, situation) : waitFor(node, urgent);
+}
+
+/** Launches and admits the destination, and then starts the move of the next group. */
+function proceed({ node, snapshot: { pool }, destination }: Source, situation: LiveSituation): Decision {
+  if (!destination?.member || !(isAvailable(destination) || destination.stage === 'aside'))
+    return { ...waitFor(node, 'its new node is not ready'), surgePool: pool.name };
+  const { isForecast } = situation.facts;
+  const to = destination.member.hostname;
+  // A forecast does not know the resources of a new machine.
+  const {
+    groups: [group],
+    obstacles,
+  } = judgeNode(node, situation, isForecast ? undefined : destination.member);
+  if (!group || obstacles.length > 0) return blockedBy(obstacles);
+  if (isForecast)
+    return {
+      steps: forecastSteps({ ...group, to }, pool, situation),
+      attempt: { volumes: group.sources, from: group.from, to },
+    };
+  if (runningJob(group, situation.swarm) !== null) return waitFor(node, `a job is using a volume of ${group.service}`);
+  return {
+    waits: [dataWait(`${group.service} moves to ${to} after the backups and requests that are due`)],
+    order: { kind: 'start', service: group.service, to, limitMs: pool.rollout.maxDowntimeMs },
+  };
+}

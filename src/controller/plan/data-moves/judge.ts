@@ -1,0 +1,143 @@
+import { agentVersionIn, isSupportedAgent } from '../../../model/agent-version.ts';
+import { backsUp, userOf } from '../../../model/data/data-users.ts';
+import { servicesInMove } from '../../../model/data/move.ts';
+import { describeDisplacement } from '../../../model/data/volume-locations.ts';
+import { withPinnedNode } from '../../../model/policy/pinned-node.ts';
+import { STACK_LABEL } from '../../../model/stack.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { drainSafetyHold } from '../drains/drain.ts';
+import { hasProtectedData, matchesMountName, protectedDataOn } from '../drains/local-data.ts';
+import { isJob, tasksOn } from '../drains/placement.ts';
+import { hostnameOfService, type Movable, servicesSharingVolumes, volatileReasonAmong } from '../moves/may-move.ts';
+import { checkMove } from '../moves/moves.ts';
+import type { Node } from '../nodes.ts';
+import { withSurgeNode } from '../rollout/pool-snapshots.ts';
+import type { LiveSituation } from '../situation.ts';
+
+/** Decides whether a rollout can take all the data off a node. A group is the services that share volumes. */
+
+export interface Judgment {
+  /** In the order in which they move: known databases last. */
+  readonly groups: readonly Movable[];
+  /** What an operator must change first. If there is any, nothing moves. */
+  readonly obstacles: readonly string[];
+}
+
+export const servicesOfGroups = (
+  groups: readonly Pick<Movable, 'service' | 'others'>[],
+  { services }: SwarmView,
+): readonly ServiceView[] =>
+  services.filter(({ name }) => groups.some((group) => servicesInMove(group).includes(name)));
+
+/** The protected data on the node, without the volumes that have already moved. */
+export const dataToMoveOn = ({ machine, member }: Node, { swarm, copies }: LiveSituation) =>
+  protectedDataOn(machine, member, swarm.services, swarm).filter(
+    ({ name }) =>
+      !copies.some(({ source, disk, unverified }) => source === name && disk?.node === member?.hostname && unverified),
+  );
+
+/**
+ * Judges the whole node. `readiness.ts` has the conditions that may come true by themselves.
+ * @param destination if omitted, a new node like this one
+ */
+export function judgeNode(node: Node, situation: LiveSituation, destination?: Member): Judgment {
+  const { machine, member, pool } = node;
+  if (!member || !pool) return { groups: [], obstacles: ['the node is not a member of a declared pool'] };
+  let swarm = destination ? situation.swarm : withSurgeNode(member, situation.swarm);
+  const target = destination ?? swarm.members.at(-1) ?? member;
+  const obstacles = [...nodeObstaclesOf(node, member, target, situation)];
+  const groups: Movable[] = [];
+  const judged = new Set<string>();
+  for (const { kind, name } of dataToMoveOn(node, situation)) {
+    const service = situation.swarm.services.find(
+      (candidate) =>
+        !isJob(candidate) &&
+        hasProtectedData(candidate) &&
+        [...candidate.localData, ...(candidate.pluginData ?? [])].some((source) => matchesMountName(name, source)) &&
+        hostnameOfService(candidate, situation.swarm) === member.hostname,
+    );
+    if (kind === 'container') obstacles.push(`the container ${name} belongs to no service`);
+    else if (!service) obstacles.push(`no replicated service on the node uses ${name}`);
+    if (kind === 'container' || !service || judged.has(service.name)) continue;
+    const checked = checkMove(service.name, target.hostname, { ...situation, swarm });
+    const sharers = service.localData.length > 0 ? servicesSharingVolumes(service, situation.swarm) : [service];
+    for (const sharer of sharers) judged.add(sharer.name);
+    obstacles.push(...(checked.ok ? groupObstaclesOf(checked.value, sharers, situation) : [checked.problem]));
+    if (!checked.ok) continue;
+    groups.push(checked.value);
+    swarm = withServicesOn(target, servicesInMove(checked.value), swarm);
+  }
+  const drain = { machine, member, swarm, pool: { ...pool, localData: 'Discard' }, intent: 'replace' } as const;
+  const drainHold = obstacles.length === 0 && drainSafetyHold(situation.record.cluster, drain);
+  const hasDatabase = (group: Movable): boolean =>
+    servicesOfGroups([group], swarm)
+      .map(userOf)
+      .some(({ database, otherDatabase }) => database ?? otherDatabase);
+  return {
+    groups: groups.sort((a, b) => Number(hasDatabase(a)) - Number(hasDatabase(b))),
+    obstacles: drainHold ? [drainHold.why] : [...new Set(obstacles)],
+  };
+}
+
+function nodeObstaclesOf(
+  { machine, pool }: Node,
+  member: Member,
+  target: Member,
+  { record, swarm }: LiveSituation,
+): readonly string[] {
+  const agent = agentVersionIn(record.hashInputs[machine.hash]);
+  const running = swarm.services.filter(({ id }) =>
+    tasksOn(member.id, swarm).some(({ serviceId }) => serviceId === id),
+  );
+  return [
+    pool?.rollout.maxSurge === 0 && `pool ${pool.name} has rollout.maxSurge: 0`,
+    pool?.machine.spot && `the new machines of pool ${pool.name} are Spot Instances`,
+    pool?.availability === 'drain' && `the nodes of pool ${pool.name} accept no tasks`,
+    agent !== null && !isSupportedAgent(agent) && `its agent ${agent} is too old`,
+    !machine.localData && 'its engine has not listed its volumes',
+    target.platform.arch !== member.platform.arch &&
+      `${target.hostname} has the architecture ${target.platform.arch}, and the data was written on ${member.platform.arch}`,
+    volatileReasonAmong(running, record.backups),
+  ].filter((obstacle) => typeof obstacle === 'string');
+}
+
+/** What `skep move` accepts, but a move that nobody watches does not. */
+function groupObstaclesOf(
+  { sources }: Movable,
+  sharers: readonly ServiceView[],
+  { desired }: LiveSituation,
+): readonly string[] {
+  const running = sharers.filter((service) => !isJob(service) && service.replicas !== 0);
+  const ofServices = sharers.flatMap(({ name, labels, displaced }) => [
+    !desired.spec.spec.stacks?.some((stack) => stack.name === labels[STACK_LABEL]) &&
+      `skep does not deploy ${name}, so its next deployment would undo the move`,
+    displaced && describeDisplacement(name, displaced),
+  ]);
+  const ofVolumes = sources.map((source) => {
+    const users = running.filter(({ localData }) => localData.includes(source));
+    if (users.length === 0)
+      return (
+        !sharers.every((sharer) => isJob(sharer) || !sharer.localData.includes(source)) &&
+        `the services of ${source} have no replicas`
+      );
+    const isDecided = users.some((user) => user.labels[LABEL.backup] === 'none' || backsUp(userOf(user), source));
+    return (
+      !isDecided &&
+      `no backup covers ${source}: give a service that mounts it the label ${LABEL.backup}, which may be none`
+    );
+  });
+  return [...ofServices, ...ofVolumes].filter((obstacle) => typeof obstacle === 'string');
+}
+
+/** The swarm after these services have moved to the member. */
+export function withServicesOn({ id, hostname }: Member, names: readonly string[], swarm: SwarmView): SwarmView {
+  const ids = swarm.services.flatMap((service) => (names.includes(service.name) ? service.id : []));
+  return {
+    ...swarm,
+    services: swarm.services.map((service) =>
+      ids.includes(service.id) ? { ...service, ...withPinnedNode(service, hostname) } : service,
+    ),
+    tasks: swarm.tasks.map((task) => (ids.includes(task.serviceId) ? { ...task, nodeId: id } : task)),
+  };
+}

@@ -1,0 +1,63 @@
+import { pendingRequests } from '../../../model/data/requests.ts';
+import { STACK_LABEL, type StackState } from '../../../model/stack.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { backupMethodOf } from '../backups/method.ts';
+import { isStoppedBySkep } from '../backups/missing-data.ts';
+import { oncePerSituation } from '../data/users.ts';
+import { stackProblemOf } from '../data/verification.ts';
+import { isAvailable, type Node } from '../nodes.ts';
+import type { LiveSituation } from '../situation.ts';
+import { planStacks } from '../stacks/stacks.ts';
+
+/** The conditions for a rollout's move that may come true by themselves. */
+
+/** The plan of the stacks depends on that of the nodes, so their states are evaluated once more here. */
+const stackStatesIn = oncePerSituation((situation) => planStacks(situation, true).states);
+
+/** A forecast assumes that deployments succeed, and may lack their files. */
+const stacksOf = (services: readonly ServiceView[], situation: LiveSituation): readonly StackState[] =>
+  situation.facts.isForecast
+    ? []
+    : stackStatesIn(situation).filter(({ name }) => services.some(({ labels }) => labels[STACK_LABEL] === name));
+
+/** Describes work that is changing the services' placement or replicas, so that they cannot be judged now. Otherwise null. */
+export function changeInProgress(services: readonly ServiceView[], situation: LiveSituation): string | null {
+  const stopped = services.find((service) => isStoppedBySkep(service, situation));
+  if (stopped) return `${stopped.name} is stopped for a backup or restore`;
+  const hasTemporaryPin = services.some(({ labels }) => LABEL.pin in labels);
+  const stack = stacksOf(services, situation).find(
+    ({ state }) => state === 'Deploying' || (state === 'Healthy' && hasTemporaryPin),
+  );
+  return stack ? `stack ${stack.name} is being deployed` : null;
+}
+
+/** Describes work that goes before a move, which would block it: a release with its watch, or a restore. Otherwise null. */
+export function urgentWork(services: readonly ServiceView[], situation: LiveSituation): string | null {
+  const release = stacksOf(services, situation).find(
+    ({ state, deployment }) =>
+      deployment && deployment.phase !== 'done' && (state === 'Deploying' || state === 'Healthy'),
+  );
+  if (release) return `a release of stack ${release.name} is being deployed or watched`;
+  const restore = pendingRequests(situation.record).find(({ intent }) => intent.kind === 'restore');
+  return restore ? `${restore.service} waits for its restore` : null;
+}
+
+/** What is unhealthy about the node or the services that would move. The verification would fail on it too. */
+export function healthProblemsOf(
+  node: Node,
+  services: readonly ServiceView[],
+  situation: LiveSituation,
+): readonly string[] {
+  const { record, facts } = situation;
+  const stack = stacksOf(services, situation).find(({ state }) => state !== 'Healthy');
+  const withoutBackup = services.filter((service) => {
+    const { good, failed, shrunk } = record.backups?.services[service.name] ?? {};
+    return backupMethodOf(service) && service.replicas !== 0 && (failed || shrunk || (!good && !facts.isForecast));
+  });
+  return [
+    !isAvailable(node) && 'the node is not ready and active',
+    stack ? `stack ${stack.name} is ${stack.state}` : stackProblemOf(services, situation),
+    ...withoutBackup.map(({ name }) => `the last backup of ${name} is missing or not good`),
+  ].filter((problem) => typeof problem === 'string');
+}

@@ -1,0 +1,215 @@
+import { describe, expect, it } from 'vitest';
+import { ok } from '../../../../src/base/result.ts';
+import { createStacks } from '../../../../src/controller/stacks/stacks.ts';
+import type { Move } from '../../../../src/model/data/move.ts';
+import type { Intent } from '../../../../src/model/record.ts';
+import { describeStep } from '../../../../src/model/step.ts';
+import { generatedComposeRenderer } from '../../../../src/simulation/stacks/compose.ts';
+import { createSimulatedController } from '../../../support/planner/simulated-controller.ts';
+import { app, BACKUPS, HOME, labelled, postgres } from '../data/data-cluster.ts';
+
+/** Whole rollouts with `moveData`, in a simulated cluster. */
+
+const FILES = { ...HOME, 'skep.backup': 'files' };
+const SHOP = {
+  db: postgres('rows', labelled(HOME)),
+  web: app('uploads', labelled(FILES, { replicas: 2 })),
+  cron: app('uploads', labelled(HOME)),
+};
+const DATABASE = { db: postgres('rows') };
+
+/** @param workers with none, the only manager has the data */
+async function aShop(services: object, workers = 0) {
+  const crashes = { isOn: false };
+  const sim = createSimulatedController(1, {
+    failpoint: (name) => {
+      if (crashes.isOn && name === 'write-record:after') throw new Error('killed');
+    },
+  });
+  const run = () => Promise.reject(new Error('there is no program'));
+  const stores = { read: async () => ok({ to: BACKUPS.backups.to, env: {}, image: 'restic' }) };
+  Object.assign(sim.ports, {
+    writer: '0.12',
+    stores,
+    stacks: createStacks({ specs: '/', env: {}, run, renderer: generatedComposeRenderer }),
+  });
+  const world = () => sim.worlds.read(sim.cluster);
+  const status = () => sim.status().status;
+  const machines = () => world()?.machines.map(({ id }) => id as string) ?? [];
+  const move = () => world()?.record?.backups?.move;
+  const seen = { holds: new Set<string>(), machines: new Set<string>(), moves: new Map<number, Move>() };
+
+  async function until(isDone: () => unknown): Promise<void> {
+    for (let i = 0; i < 900; i++) {
+      const { nextMs } = await sim.pass().catch((error) => (crashes.isOn ? { nextMs: 0 } : Promise.reject(error)));
+      await new Promise((done) => setImmediate(done));
+      for (const { reason, why } of status().holds) seen.holds.add(`${reason}: ${why}`);
+      for (const id of machines()) seen.machines.add(id);
+      const current = move();
+      if (current) seen.moves.set(current.asked, current);
+      if (isDone()) return;
+      await sim.clock.step(Math.min(Math.max((nextMs ?? 20_000) * 4, 2_000), 20_000));
+    }
+    throw new Error(`still ${status().because}`);
+  }
+  function commit(machine: string, rollout: object = {}, more: object = {}, files = services): void {
+    const stacks = [{ name: 'shop', watch: '30s', compose: [JSON.stringify({ services: files })] }];
+    const spec = {
+      backups: { ...BACKUPS.backups, restoreBeforeStart: false },
+      ...{ stacks, health: { unhealthyAfter: '2m' }, rollout: { moveData: true, ...rollout }, ...more },
+      simulated: { machines: { [workers > 0 ? 'web' : 'managers']: machine } },
+      ...(workers > 0 && { managers: { count: 1, availability: 'Drain' } }),
+    };
+    sim.declare({ workers: workers > 0 ? { web: workers } : {}, spec });
+  }
+  const isReady = () =>
+    status().phase === 'Ready' && world()?.record?.rollout === null && status().stacks?.[0]?.state === 'Healthy';
+  commit('first');
+  await until(() => isReady() && status().backups?.length && status().backups?.every(({ state }) => state === 'Good'));
+  return {
+    ...{ sim, status, machines, seen, crashes, until, commit },
+    first: machines(),
+    moved: () => [...seen.moves.values()].flatMap(({ sources, why }) => (why === undefined ? sources : [])),
+    untilReady: () => until(isReady),
+    untilPhase: (phase: Move['phase']) => until(() => move()?.phase === phase),
+    /** Returns the holds once an unneeded node has had time to leave. */
+    async untilHeld() {
+      let heldSince = sim.clock.now();
+      await until(() => {
+        if (status().holds.length === 0) heldSince = sim.clock.now();
+        return sim.clock.now() - heldSince > 90_000;
+      });
+      return status().holds;
+    },
+    ask(kind: Intent['kind'], more: Partial<Intent> = {}) {
+      const at = sim.clock.now();
+      sim.intents.push({ id: `${kind}${at}`, kind, by: 'ada', at, reason: null, until: null, ...more });
+    },
+  };
+}
+
+describe('a rollout with moveData', () => {
+  it('replaces the only node as its plan says, and asks only about the address', async () => {
+    const shop = await aShop({ ...SHOP, edge: { image: 'edge:1', ports: [{ target: 80, published: 80 }] } });
+    shop.commit('second', { maxDowntime: '2m' });
+    await shop.sim.pass();
+    const forecast = shop.sim.lastForecast();
+    const planned = forecast?.batches
+      .flat()
+      .flatMap((step) => (step.kind === 'place-service' ? `${describeStep(step)}: ${step.why}` : []));
+    expect(planned).toEqual([
+      expect.stringMatching(/^move shop_\w+ and shop_\w+ with shop_uploads to /),
+      expect.stringMatching(
+        /^move shop_db with shop_rows to .*B in the last backup; stopped for at most 2m.*two managers/,
+      ),
+    ]);
+    const [hold] = await shop.untilHeld();
+    expect([forecast?.holds, shop.seen.holds.size]).toMatchObject([[{ change: hold?.change }], 1]);
+    const old = (await shop.sim.world()).swarm?.members.find(({ hostname }) => hostname === shop.first[0]);
+    expect(old).toMatchObject({ role: 'worker', availability: 'active' });
+    shop.ask('confirm-change', { change: hold?.change ?? '' });
+    await shop.untilReady();
+    expect(shop.moved()).toEqual(['shop_uploads', 'shop_rows']);
+    expect([...shop.first, ...shop.machines()]).toEqual([...shop.seen.machines]);
+    expect(shop.status().stacks).toMatchObject([{ running: 5 }]);
+  });
+
+  it('replaces several workers without a hold, although the controller dies after each write', async () => {
+    const shop = await aShop({ ...DATABASE, web: app('uploads', labelled(FILES)) }, 3);
+    shop.commit('second', { maxUnavailable: 1 });
+    await shop.sim.pass();
+    expect(shop.sim.lastForecast()).toMatchObject({ isCut: false, holds: [] });
+    shop.crashes.isOn = true;
+    await shop.untilReady();
+    expect([shop.moved().sort(), [...shop.seen.holds]]).toEqual([['shop_rows', 'shop_uploads'], []]);
+    expect([shop.seen.machines.size, shop.machines().filter((id) => shop.first.includes(id)).length]).toEqual([7, 1]);
+  });
+
+  it.each(['data-never-starts', 'data-crashes'])(
+    'keeps the old machine, and the advised move back stands: %s',
+    async (machine) => {
+      const shop = await aShop(DATABASE);
+      const [old = ''] = shop.first;
+      shop.commit(machine);
+      expect(await shop.untilHeld()).toMatchObject([
+        {
+          reason: 'LocalDataHeld',
+          why: expect.stringContaining('two managers'),
+          release: expect.stringContaining(`skep move demo shop_db ${old}`),
+        },
+      ]);
+      shop.ask('move', { service: 'shop_db', to: old, limitMs: 60_000 });
+      await shop.until(() => shop.machines().length === 1);
+      expect(await shop.untilHeld()).toMatchObject([{ reason: 'ReplacementHeld' }]);
+      expect([shop.machines(), shop.seen.machines.size, shop.status().stacks?.[0]?.state]).toEqual([
+        [old],
+        2,
+        'Healthy',
+      ]);
+    },
+  );
+
+  it.each([0, 1])(
+    'removes the new node after a failed move, and waits for skep retry, with %d workers',
+    async (workers) => {
+      const shop = await aShop(DATABASE, workers);
+      shop.commit('second', { maxDowntime: '1s' });
+      expect(await shop.untilHeld()).toMatchObject([
+        { reason: 'ReplacementHeld', why: expect.stringContaining('rollout.maxDowntime') },
+      ]);
+      shop.commit('second');
+      await shop.sim.pass();
+      await shop.untilHeld();
+      expect([shop.machines(), shop.seen.moves.size]).toEqual([shop.first, 1]);
+      shop.ask('retry', { subject: 'rollout' });
+      await shop.untilReady();
+      expect(shop.moved()).toEqual(['shop_rows']);
+    },
+  );
+
+  type Shop = Awaited<ReturnType<typeof aShop>>;
+  it.each<[string, (shop: Shop) => void]>([
+    ['skep abort', (shop) => shop.ask('abort')],
+    ['moveData: false', (shop) => shop.commit('second', { moveData: false })],
+    ['a revert', (shop) => shop.commit('first')],
+  ])('restarts a stopped service on its old node after %s, and removes the new one', async (_, interrupt) => {
+    const shop = await aShop(DATABASE);
+    shop.commit('second');
+    await shop.untilPhase('last-copy');
+    interrupt(shop);
+    await shop.until(() => shop.status().nodes.length === 1 && shop.status().stacks?.[0]?.state === 'Healthy');
+    expect([shop.machines(), shop.moved()]).toEqual([shop.first, []]);
+  });
+
+  it('moves a verified group back after a revert', async () => {
+    const shop = await aShop(SHOP);
+    shop.commit('second');
+    await shop.untilPhase('over');
+    shop.commit('first');
+    await shop.untilReady();
+    expect([shop.machines(), shop.moved(), [...shop.seen.holds]]).toEqual([
+      shop.first,
+      ['shop_uploads', 'shop_uploads'],
+      [],
+    ]);
+  });
+
+  it('gives way to a release without downtime, and starts again after its watch', async () => {
+    const shop = await aShop(DATABASE, 1);
+    shop.commit('second');
+    await shop.untilPhase('bring');
+    shop.commit('second', {}, {}, { ...DATABASE, web: { image: 'web:1' } });
+    await shop.untilReady();
+    expect([...shop.seen.moves.values()].map(({ stoppedAt }) => stoppedAt !== undefined)).toEqual([false, true]);
+    expect([shop.seen.machines.size, [...shop.seen.holds]]).toEqual([3, []]);
+  });
+
+  it('keeps no extra node once the window has closed', async () => {
+    const shop = await aShop(DATABASE, 1);
+    shop.commit('second');
+    await shop.untilPhase('bring');
+    shop.commit('second', {}, { maintenance: { windows: [{ start: '0 3 * * *', duration: '1h' }] } });
+    expect(await shop.untilHeld()).toMatchObject([{ reason: 'OutsideWindow' }]);
+    expect([shop.machines(), shop.moved()]).toEqual([shop.first, []]);
+  });
+});
