@@ -38,6 +38,8 @@ describe('a failed version', () => {
     });
     const cluster = await aSingleServer(services('1', '1'));
     await release(cluster, services('2', 'fails'), 60);
+    // An automatic rollback with these risks would be held.
+    expect(cluster.stack()?.state).toBe('Failed');
     expect(await Promise.all(['web', 'migrates', 'sqlite', 'rotates'].map(cluster.imageOf))).toEqual([
       'web:1',
       'web:fails',

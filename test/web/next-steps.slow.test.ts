@@ -64,6 +64,7 @@ describe('a withdrawn release', () => {
     for (const part of [commit, 'Preload the catalog', 'web:1 → fails', 'Risk of a rollback: job shop_migrate'])
       expect(textOf(card)).toContain(part);
     expect(eventsOf(cluster.sim, 'SKP211').at(-1)).toMatch(new RegExp(`${commit}.*Preload the catalog.*Ada`));
+    expect(eventsOf(cluster.sim, 'SKP211').at(-1)).not.toMatch(/Ada.*Ada/);
 
     const path = `/${/href="([^"]+)">See why shop_web/.exec(card)?.[1]}`;
     const page = await cluster.during(web.text(path, ADA), { reconcile: false });
@@ -122,6 +123,7 @@ describe('a held stack', () => {
     const page = await web.text('/', ADA);
     expect(copiedIn(uncollapsed(page))).toEqual([`skep confirm demo --upgrade ${cluster.stack()?.change}`]);
     expect(textOf(page)).toContain('Last deployment Held');
+    expect(textOf(page)).toContain('1 manager, tolerates no failure');
     expect(textOf(page)).not.toContain('Failed');
     const confirmation = await web.text(`/clusters/demo/do/confirm-change?change=${cluster.stack()?.change}`, ADA);
     expect(textOf(confirmation)).toMatch(/Upgrade the database: demo.*you can undo the upgrade/);
