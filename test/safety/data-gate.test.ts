@@ -63,6 +63,11 @@ describe('the data gate', () => {
     ['renames a volume', edited({ db: postgres('rows') }), 'instead of shop_data'],
     ['renames a service and its volume', edited({ db: undefined, pg: postgres('rows') }), 'instead of shop_data'],
     ['renames the stack', { store: { services: SERVICES } }, 'instead of shop_data'],
+    [
+      'copies a writer into another stack',
+      { ...edited({}), staging: { services: { web: app('files') }, volumes: { files: { name: 'shop_files' } } } },
+      'next to shop_web',
+    ],
     ['removes a mount', edited({ web: { image: 'app:1' } }), 'without shop_files'],
     [
       'moves the data directory',

@@ -38,11 +38,28 @@ describe('a node with a volume', () => {
     const on = (node: string) => ({ replicas: 1, localData: ['pg'], constraints: [`node.hostname==${node}`] });
     for (const name of ['db', 'worker']) await sim.acts.deployService(sim.cluster, { name, ...on(from) });
     await sim.clock.step(10_000);
-    const request = { id: 'move', kind: 'move', by: 'ada', at: sim.clock.now(), reason: null, until: null } as const;
-    sim.intents.push({ ...request, service: 'db', to, limitMs: 120_000 });
     const world = () => sim.worlds.read(sim.cluster);
-    for (let pass = 0; pass < 200 && world()?.record?.backups?.move?.phase !== 'over'; pass++)
-      await reconcile(sim, 1, 1_000);
+    async function move(node: string, phase: string): Promise<void> {
+      const at = sim.clock.now();
+      sim.intents.push({
+        id: `${at}`,
+        kind: 'move',
+        by: 'ada',
+        at,
+        reason: null,
+        until: null,
+        service: 'db',
+        to: node,
+        limitMs: 120_000,
+      });
+      await reconcile(sim, 2, 1_000);
+      for (let pass = 0; pass < 200 && world()?.record?.backups?.move?.phase !== phase; pass++)
+        await reconcile(sim, 1, 1_000);
+    }
+    await move(to, 'last-copy');
+    await move(from, 'over');
+    expect((await sim.world()).swarm?.services, 'a cancelled move').toMatchObject([on(from), on(from)]);
+    await move(to, 'over');
     expect((await sim.world()).swarm?.services).toMatchObject([on(to), on(to)]);
     const volumeOn = (node: string) => world()?.machines.find(({ id }) => id === node)?.things?.[0];
     expect(volumeOn(to)?.hasUntil).toBeGreaterThanOrEqual(volumeOn(from)?.wroteAt ?? Number.POSITIVE_INFINITY);

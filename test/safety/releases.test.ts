@@ -23,8 +23,8 @@ async function release(cluster: Cluster, services: object, seconds = 40): Promis
   await cluster.reconcileFor(seconds * 1_000, 4_000);
 }
 
-async function rollBack(cluster: Cluster): Promise<void> {
-  cluster.ask('rollback', { change: rollbackRequestOf(cluster.stack() ?? { name: '', hash: '' }) });
+async function rollBack(cluster: Cluster, more: object = {}): Promise<void> {
+  cluster.ask('rollback', { change: rollbackRequestOf(cluster.stack() ?? { name: '', hash: '' }), ...more });
   await cluster.reconcileFor(24_000, 4_000);
 }
 
@@ -106,7 +106,7 @@ describe('a migration', () => {
 });
 
 describe('a rollback', () => {
-  it('needs a confirmation for a service with data, runs no job, and outlasts its controller', async () => {
+  it('needs a confirmation for a service with data, runs no job, and lasts until it is cancelled', async () => {
     const services = (tag: string) => ({ migrate: migration(tag), web: web(tag, { volumes: ['data:/notes'] }) });
     const cluster = await aSingleServer(services('1'));
     await release(cluster, services('2'));
@@ -117,6 +117,8 @@ describe('a rollback', () => {
     cluster.restartController();
     await cluster.reconcileFor(12_000, 4_000);
     expect([cluster.stack()?.state, await cluster.images()]).toEqual(['RolledBack', ['migrate:2', 'web:1']]);
+    await rollBack(cluster, { cancel: true, agreed: ['shop_web'] });
+    expect(await cluster.imageOf('web')).toBe('web:2');
   });
 
   it('ignores a request for earlier files, and never returns to a release that it has undone', async () => {
@@ -146,4 +148,13 @@ describe('a built image', () => {
     await cluster.reconcileFor(3 * 86_400_000, 43_200_000);
     expect(Object.keys(sim.worlds.read(sim.cluster)?.machines[0]?.shippedImages ?? {})).toEqual(images);
   });
+});
+
+it('a server that a restart of its engine has stopped runs again, and a finished script does not', async () => {
+  const cluster = await aSingleServer({ web: web('1', { ports: ['80:80'] }), seed: { image: 'seed:finishes-1s' } });
+  const { shop_seed: version } = await cluster.versions();
+  await cluster.restartEngine('kill');
+  await cluster.reconcileFor(90_000, 6_000);
+  const running = (await cluster.sim.world()).swarm?.tasks.filter(({ state }) => state === 'running');
+  expect([running?.length, (await cluster.versions()).shop_seed]).toEqual([1, version]);
 });

@@ -21,6 +21,20 @@ describe('a new major version of a database', () => {
     expect([deploys(), world.kinds().at(-1)]).toEqual([true, 'swap']);
   });
 
+  it('returns to the old version and its data if the new one does not run', () => {
+    const { world, confirm, run } = changing('postgres:17', 'postgres:18');
+    world.brokenImage = 'postgres:18';
+    confirm();
+    world.settle(SAME_ROWS);
+    world.now += 6 * 60_000;
+    run();
+    expect([world.kinds().slice(-2), world.service().image, world.service().replicas]).toEqual([
+      ['swap', 'swap'],
+      'postgres:17',
+      1,
+    ]);
+  });
+
   it('opens the data of MySQL only after a new, good backup', () => {
     const { world, confirm, run, deploys } = changing('mysql:8.0', 'mysql:8.4');
     for (const backup of [{ problem: 'access denied' }, {}]) {
