@@ -3,7 +3,7 @@ import { relative } from 'node:path';
 import { promisify } from 'node:util';
 import type { Caller } from '../base/caller.ts';
 import { sha256 } from '../model/hash.ts';
-import { askGit, repositoryOf } from './ask-git.ts';
+import { askGit, realPathOf, repositoryOf } from './ask-git.ts';
 
 /** Identifies a git repository by the address of its remote. */
 
@@ -52,3 +52,11 @@ const addressOf = (url: string): string =>
     .replace(/^[a-z+]+:\/\/(?:[^/]*@)?([^/]*?)(?::\d+)?\/|^(?:[^/]*@)?([^/:]+):\/?/i, '$1$2/')
     .replace(/(\.git)?\/*$/, '')
     .toLowerCase();
+
+/** The digests of the remote of the repository that has `directory`: as written, and behind an SSH alias. Empty without one, or without git. */
+export async function repositoryDigestsOf(directory: string, caller: Caller): Promise<string[]> {
+  const remote = await remoteOf(realPathOf(directory), caller).catch(() => null);
+  if (remote === null) return [];
+  const urls = [remote.url, await resolveSshAlias(remote.url, caller)];
+  return [...new Set(urls.map((url) => repositoryDigestOf({ ...remote, url, directory: '' })))];
+}

@@ -11,7 +11,7 @@ import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
 import { offerPush } from '../install/deliver-edit.ts';
-import { type PushOptions, printPushResult } from '../install/push.ts';
+import { type PushOptions, printPushResult, removalQuestion } from '../install/push.ts';
 import { waitUntilReady } from './wait-ready.ts';
 import { withLauncher } from './with-launcher.ts';
 
@@ -68,11 +68,18 @@ export function withBucket<T>(
 async function push(
   located: LocatedSpec,
   destination: FileDestination,
-  { settings, force }: PushOptions,
+  { settings, ...options }: PushOptions,
   { cluster, by, paths }: Launcher,
   context: CliContext,
 ): Promise<void> {
-  const request = { cluster, located, settings: settings.files, force, by };
+  const request = {
+    cluster,
+    located,
+    settings: settings.files,
+    ...options,
+    confirmRemoval: removalQuestion(context),
+    by,
+  };
   printPushResult(
     cluster,
     await pushFiles(destination, request, paths, context),

@@ -6,9 +6,9 @@ import { describeMissingController } from '../../install/aws/start-controller.ts
 import { tableOf } from '../../model/aws-controller.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
-import { specHashOf } from '../../model/desired.ts';
 import { evaluateWait } from '../../operations/wait/evaluate-wait.ts';
 import { headlineOf } from '../../report/headline.ts';
+import { sentSpecHashOf } from '../../spec-files/delivery/parts/last-merge.ts';
 
 /**
  * Resolves once a running controller reports this version of the spec as Ready. Unlike `skep wait`, it also stops at a
@@ -17,7 +17,7 @@ import { headlineOf } from '../../report/headline.ts';
 export async function waitUntilReady(spec: ClusterSpec, timeoutMs: number, launcher: Launcher): Promise<void> {
   const { account, cluster, clock, signal, report } = launcher;
   const table = account.table(tableOf(spec).table);
-  const target = { for: 'Ready', specHash: specHashOf(spec) } as const;
+  const target = { for: 'Ready', specHash: await sentSpecHashOf(spec, launcher.paths) } as const;
   const startedAt = account.now();
   const deadline = clock.monotonic() + timeoutMs;
   for (; ; await clock.sleep(POLL_MS, signal)) {

@@ -1,7 +1,7 @@
 import { badInput, EXIT } from '../../base/exit.ts';
 import { isPending, type Planned, refusalOf } from '../../operations/preview/planned.ts';
 import { printable, printableJson } from '../../report/printable.ts';
-import { formatValidationErrors } from '../../spec-files/spec-files.ts';
+import { formatValidationErrors, type LocatedSpec } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
@@ -38,7 +38,9 @@ export const addPlan: AddCommand = ({ register, context, action }) => {
       const { observed = null, changeSets = false } = flags;
       if (observed !== null && changeSets)
         throw badInput('--change-sets cannot be used with --observed, which does not query the provider');
-      const { plans, errors } = await collectPlans({ files, observed, changeSets }, paths, context);
+      const { readExpectedSpec } = await import('../remote/expected-spec.ts');
+      const merge = (located: LocatedSpec) => readExpectedSpec(located, 'push', paths, context);
+      const { plans, errors } = await collectPlans({ files, observed, changeSets, merge }, paths, context);
       const errorLines = formatValidationErrors(errors);
       for (const line of errorLines) printStderr(context, line);
       await printPlans(plans, errorLines, flags.output, context);

@@ -78,7 +78,10 @@ interface NamedTarget {
   readonly target: WaitTarget;
 }
 
-async function targetFor({ document, file }: LocatedSpec, flags: Flags, context: CliContext): Promise<NamedTarget> {
+async function targetFor(local: LocatedSpec, flags: Flags, paths: Paths, context: CliContext): Promise<NamedTarget> {
+  const { readExpectedSpec } = await import('../remote/expected-spec.ts');
+  const expected = flags.for === 'Deleted' ? null : await readExpectedSpec(local, 'lastRun', paths, context);
+  const { document, file } = expected?.located ?? local;
   const { specHashOf } = await import('../../model/desired.ts');
   const specHash = document.spec === null ? null : specHashOf(document.spec);
   const { name, spec } = document;
@@ -94,10 +97,11 @@ async function targetFor({ document, file }: LocatedSpec, flags: Flags, context:
   if (!hasStacks || !name || !spec) return { name: name ?? '', target: specTarget };
   const { readDeclaredStacks } = await import('../../operations/preview/observe-cluster.ts');
   const { readLastRelease } = await import('../../spec-files/delivery/last-push.ts');
-  const paths = pathsOf(flags, context);
   const all = await readDeclaredStacks({ cluster: name, spec, path: file.path }, {}, paths.specs, context, paths.state);
   // The controller has the files of a released stack. It must have seen the last release from this directory.
-  const declaredStacks = all.filter(({ desired }) => !desired?.isReleaseMissing);
+  const declaredStacks = all.filter(
+    (one) => !one.desired?.isReleaseMissing && !expected?.keptStacks.includes(one.name),
+  );
   const release = declaredStacks.length < all.length && spec.spec.controller && (await readLastRelease(name, paths));
   const target = { ...specTarget, ...(release && { release }) };
   const stacks = Object.fromEntries(
@@ -109,6 +113,7 @@ async function targetFor({ document, file }: LocatedSpec, flags: Flags, context:
   if (unrendered === undefined) return { name, target: { ...target, stacks } };
   // CI runners usually lack the secrets, the sops key or the docker client. A commit or a push identifies the files too.
   if (flags.for !== 'Deployed') throw badInput(unrendered);
+  if (expected?.layer) return { name, target: { ...target, stacks, release: expected.layer } };
   const found = await localVersionOf({ document, file }, paths, context);
   if (!found.ok)
     throw badInput(
@@ -130,16 +135,12 @@ async function fileTargets(flags: Flags, context: CliContext): Promise<readonly 
   if (errors.length > 0) throw badInput(errors.join('\n'));
   const locatedSpecs = files.flatMap((file) => file.documents.map((document) => ({ file, document })));
   if (locatedSpecs.length === 0) throw badInput(`${flags.file} declares no cluster`);
-  return Promise.all(locatedSpecs.map((located) => targetFor(located, flags, context)));
+  return Promise.all(locatedSpecs.map((located) => targetFor(located, flags, pathsOf(flags, context), context)));
 }
 
 /** If the specs directory has the cluster's spec, the target is exactly that version. */
-export async function nameTarget(
-  name: string,
-  flags: Flags,
-  { specs, status }: Paths,
-  context: CliContext,
-): Promise<NamedTarget> {
+export async function nameTarget(name: string, flags: Flags, paths: Paths, context: CliContext): Promise<NamedTarget> {
+  const { specs, status } = paths;
   const files = await readSpecDirectory(specs);
   const [located] = specsNamed(files, name);
   if (flags.for === 'Deployed' && !located?.document.spec) {
@@ -149,7 +150,7 @@ export async function nameTarget(
     if (errors.length > 0)
       throw new CliError([`Your spec of ${name} has errors, so it cannot be deployed:`, ...errors].join('\n'));
   }
-  if (located) return targetFor(located, flags, context);
+  if (located) return targetFor(located, flags, paths, context);
   if (flags.for !== 'Deleted' && (await readStatus(status, name)) === null) {
     throw badInput(`cluster ${name} not found: no spec in ${specs}, no status in ${status}`);
   }

@@ -6,6 +6,7 @@ import { releaseAdvice } from '../../operations/deploy/release/advice.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
 import { UnseenPush } from '../../spec-files/delivery/overwrite-check.ts';
+import { entryPart } from '../../spec-files/delivery/parts/spec-parts.ts';
 import { printStderr } from '../command.ts';
 import { pushCluster } from '../commands/push.ts';
 import type { CliContext } from '../context.ts';
@@ -17,7 +18,7 @@ export async function deliverFiles(
 ): Promise<boolean> {
   if (runsOnManagers(spec) || runsOnInstance(spec)) {
     if (release) return true;
-    const options = { settings: { files: {}, descriptions: [] }, force: false };
+    const options = { settings: { files: {}, descriptions: [] }, force: false, needed: [entryPart(project.name)] };
     const code = await pushCluster(cluster, options, paths, context).catch((error) => {
       if (error instanceof UnseenPush) error.message += releaseAdvice(project.name, located, files);
       throw error;

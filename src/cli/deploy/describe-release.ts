@@ -12,6 +12,7 @@ import {
   sendsSpec,
 } from '../../operations/deploy/release/publish.ts';
 import { describeUsers } from '../../operations/deploy/release/variable-users.ts';
+import { describeKeptParts } from '../../spec-files/delivery/parts/explain-merge.ts';
 
 /** What `skep deploy` says about a stack whose controller keeps its release. It never shows a secret's value. */
 
@@ -45,17 +46,18 @@ export function describeRelease(plan: DeployPlan, show: (path: string) => string
   );
   const listed = (title: string, paths: readonly string[]) =>
     paths.length > 0 ? [`${title}: ${paths.map(nameOf).join(', ')}`] : [];
-  const changesOlder = release.spec.kind === 'older' && text !== located.file.text;
-  const local = show(release.spec.local.file.path);
-  const outcome = editsLocalSpec(plan, release)
-    ? `This run replaces ${local} with the controller's newer spec, including the changes to the entry. Commit it.`
-    : `Only the controller gets the changes to the entry, not ${local}.`;
+  const { sentLines = [], lines, local, merge } = release.spec;
+  const isEdited = editsLocalSpec(plan, release);
   // The run that converts a stack sends the spec, and so says this once.
   const hasCopy = project.source !== project.home && existsSync(join(project.home, MANIFEST));
   const isConverted = sendsSpec(plan, release) || release.current?.releasedFrom === undefined;
   return [
-    ...(changesOlder && editsLocalSpec(plan, release) ? [] : release.spec.lines),
-    ...(changesOlder ? [outcome] : []),
+    ...sentLines,
+    // The copy that these lines offer would lack this run's edit of the file.
+    ...(merge && isEdited ? describeKeptParts(merge) : lines),
+    ...(text !== located.file.text && !isEdited
+      ? [`Only the controller gets the changes to the entry, not ${show(local.file.path)}.`]
+      : []),
     ...(secrets.length > 0 ? [`Secrets to send: ${secrets.join('; ')}`] : []),
     ...(request.isPrompted ? describeKeptSecrets(plan) : []),
     ...listed('Secrets to remove', removed),
@@ -90,10 +92,10 @@ export function describeOlderImages(plan: DeployPlan): readonly string[] {
   return kept.length > 0 ? [`Nothing was built, so these services keep their images: ${kept.join(', ')}.`] : [];
 }
 
-/** For the result: the images that `withUnsentImages` has left out. */
+/** For the result: the images of `skep set-image` that the run has left out. */
 export function describeUnsentImages(plan: DeployPlan): readonly string[] {
   const { release, request, project, controller, stack } = plan;
-  if (release?.spec.kind !== 'same' || request.buildMode !== 'none' || sendsSpec(plan, release)) return [];
+  if (release?.spec.kind !== 'pushed' || request.buildMode !== 'none' || sendsSpec(plan, release)) return [];
   const { local } = release.spec;
   const unsent = unsentImagesOf(local, project.name, controller).flatMap(([key, image]) =>
     image === stack.built?.[key] ? [] : `${image} for ${key}`,

@@ -35,7 +35,7 @@ export async function syncReady(
     await warnIfNoController(paths.status, context);
     return EXIT.success;
   }
-  const { specHashOf } = await import('../../model/desired.ts');
-  const target = { for: 'Ready', specHash: specHashOf(spec) } as const;
+  const { sentSpecHashOf } = await import('../../spec-files/delivery/parts/last-merge.ts');
+  const target = { for: 'Ready', specHash: await sentSpecHashOf(spec, paths) } as const;
   return waitFor({ name: spec.metadata.name, target, statusDir: paths.status, timeoutMs: flags.timeout }, context);
 }

@@ -1,3 +1,5 @@
+import { confirm } from '../../base/confirm.ts';
+import { CliError } from '../../base/exit.ts';
 import { managerDestination } from '../../install/managers/manager-files.ts';
 import { deliverQueuedRequests } from '../../install/managers/queued-requests.ts';
 import { routeFiles, routesIn } from '../../install/managers/routes.ts';
@@ -6,8 +8,10 @@ import { SKEP } from '../../model/commands.ts';
 import type { Files } from '../../model/installed/file-set.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
+import { differingParts } from '../../spec-files/delivery/parts/spec-parts.ts';
 import { type PushResult, pushFiles } from '../../spec-files/delivery/push.ts';
 import type { Settings } from '../../spec-files/delivery/settings.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { operatorOf } from '../operator.ts';
@@ -19,12 +23,25 @@ export interface PushOptions {
   readonly settings: Settings;
   /** Replace files that were pushed from another computer. */
   readonly force: boolean;
+  /** The parts of the spec that must not be outdated. */
+  readonly needed?: readonly string[];
+}
+
+/** For a forced push: asks once before it removes entries. A script is not asked. */
+export function removalQuestion(context: CliContext): (stacks: readonly string[]) => Promise<void> {
+  let confirmed: readonly string[] = [];
+  return async (stacks) => {
+    if (!context.isStdinTTY || stacks.every((stack) => confirmed.includes(stack))) return;
+    const question = `This removes the entries and routes of ${stacks.join(', ')} from the controller's spec. Push anyway?`;
+    if ((await confirm(context, printable(question))) === 'declined') throw new CliError('Nothing was sent.');
+    confirmed = stacks;
+  };
 }
 
 /** Sends a cluster's files to its managers. Returns false if the managers still lack access to a server. */
 export async function push(
   opened: OpenServers,
-  { settings, force }: PushOptions,
+  { settings, ...options }: PushOptions,
   paths: Paths,
   context: CliContext,
 ): Promise<boolean> {
@@ -32,13 +49,23 @@ export async function push(
   const { machine } = await waitForCopy(opened, context);
   let failures: readonly string[] = [];
   let reminder: readonly string[] = [];
-  async function extra(before: Files): Promise<Files> {
+  async function extra(before: Files, sent: LocatedSpec): Promise<Files> {
+    // Another repository has changed the servers, and this one does not know them.
+    if (differingParts(opened.located, sent).includes('hosts')) return {};
     const updated = await updateRoutes(opened, routesIn(before), context);
     failures = updated.failures;
     reminder = await firewallReminder(opened, machine, { before: routesIn(before), after: updated.routes });
     return routeFiles(updated.routes);
   }
-  const request = { cluster, located: opened.located, settings: settings.files, force, by: operatorOf(context), extra };
+  const request = {
+    cluster,
+    located: opened.located,
+    settings: settings.files,
+    ...options,
+    confirmRemoval: removalQuestion(context),
+    by: operatorOf(context),
+    extra,
+  };
   const result = await pushFiles(managerDestination(opened, machine), request, paths, context);
   await deliverQueuedRequests(opened, machine, paths, context);
   printPushResult(cluster, result, context);
@@ -51,7 +78,7 @@ export async function push(
 
 export function printPushResult(
   cluster: string,
-  { changes, git, overridden, retained }: PushResult,
+  { changes, notes, git, overridden, retained }: PushResult,
   context: CliContext,
   unchanged = 'the managers already have',
 ): void {
@@ -61,6 +88,7 @@ export function printPushResult(
       ? `${cluster}: ${unchanged} these files.`
       : `${cluster}: pushed. To wait for the result: ${SKEP.waitUntilDeployed(cluster)}`,
   ]);
+  for (const note of notes) printStderr(context, printable(note));
   if (git)
     printStderr(
       context,

@@ -46,11 +46,11 @@ export async function queueIntent(
 }
 
 /** The hash of the spec that a rollout intent refers to. Null unless exactly one spec has this name and it is valid. */
-export async function currentSpecHash(name: string, { specs }: Paths): Promise<string | null> {
-  const [located, ...duplicates] = specsNamed(await readSpecDirectory(specs), name);
+export async function currentSpecHash(name: string, paths: Paths): Promise<string | null> {
+  const [located, ...duplicates] = specsNamed(await readSpecDirectory(paths.specs), name);
   if (!located?.document.spec || duplicates.length > 0) return null;
-  const { specHashOf } = await import('../../model/desired.ts');
-  return specHashOf(located.document.spec);
+  const { sentSpecHashOf } = await import('../../spec-files/delivery/parts/last-merge.ts');
+  return sentSpecHashOf(located.document.spec, paths);
 }
 
 /** Rejects a name with neither a spec nor a status, which is probably a typo. */

@@ -6,6 +6,7 @@ import type { Paths } from '../../model/paths.ts';
 import type { Fleet } from '../../report/status-files.ts';
 import { encodeFile, projectPath } from '../../spec-files/delivery/cluster-files.ts';
 import { digestOf, readLastPush } from '../../spec-files/delivery/last-push.ts';
+import { readLastMerge } from '../../spec-files/delivery/parts/last-merge.ts';
 import type { InstalledCluster } from './installed-clusters.ts';
 
 /**
@@ -36,7 +37,8 @@ export async function describeUnsentEdits(
 }
 
 /** If so, the controller is about to read the file, or has a colleague's later version. */
-async function wasSent({ name, document: { path } }: InstalledCluster, paths: Paths): Promise<boolean> {
+async function wasSent({ name, document: { path, spec } }: InstalledCluster, paths: Paths): Promise<boolean> {
+  if ((await readLastMerge(name, paths))?.localHash === specHashOf(spec)) return true;
   const sent = (await readLastPush(name, paths))?.own[projectPath(paths.specs, path)];
   return sent !== undefined && sent === digestOf(encodeFile(await readFile(path)));
 }

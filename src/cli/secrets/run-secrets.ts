@@ -4,7 +4,7 @@ import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { rollbackOf } from '../../operations/deploy/release/rollback-guard.ts';
-import { REPLACED_DIRECTORY, saveSecrets } from '../../operations/secrets/save-secrets.ts';
+import { REPLACED_DIRECTORY, SAVED_SPEC, saveSecrets } from '../../operations/secrets/save-secrets.ts';
 import { type StackSecrets, stackSecretsIn } from '../../operations/secrets/stack-secrets.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
@@ -52,14 +52,16 @@ export async function runSecrets(
     const all = stackSecretsIn(base, (name) => anyRollbackOf(name, status)?.to ?? undefined);
     const stacks = all.filter((one) => one.stack === (stack ?? one.stack));
     const [first] = stacks;
-    if (!first) {
+    const spec = base.specOrigin && save !== undefined ? base.located?.file.text : undefined;
+    if (!first && (spec === undefined || stack !== undefined)) {
       const message = `The controller of ${cluster} stores no release${stack ? ` of ${stack}` : ''}. Without released: true, a stack's secrets are files in the specs directory.`;
       if (stack !== undefined || save !== undefined) throw badInput(message);
       print(context, message);
       return EXIT.success;
     }
-    if (request.purge) return purge(first, request, { store, base, paths }, context);
-    if (save !== undefined) await saveSecrets(stacks, resolve(context.cwd, save));
+    if (first && request.purge) return purge(first, request, { store, base, paths }, context);
+    if (save !== undefined) await saveSecrets(stacks, resolve(context.cwd, save), spec);
+    const withSpec = spec === undefined ? '' : ` The controller's spec is in ${SAVED_SPEC}.`;
     const count = stacks.flatMap(({ files }) => files).length;
     const earlier = stacks.some(({ replaced }) => replaced.length > 0)
       ? ` Earlier versions are under ${REPLACED_DIRECTORY}, with the numbers above.`
@@ -67,7 +69,7 @@ export async function runSecrets(
     const last =
       save === undefined
         ? `They are in no backup. To save a copy: ${SKEP.saveSecrets(cluster, stack)}`
-        : `Saved ${plural(count, 'file')} in ${save}.${earlier} The copy is not encrypted: move it to a password manager.`;
+        : `Saved ${plural(count, 'file')} in ${save}.${earlier}${withSpec} The copy is not encrypted: move it to a password manager.`;
     print(context, [...stacks.flatMap((one) => describeStack(cluster, one)), last].map(printable));
     return stacks.some(({ problem }) => problem) ? EXIT.failure : EXIT.success;
   });

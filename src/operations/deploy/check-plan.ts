@@ -4,10 +4,11 @@ import { badInput } from '../../base/exit.ts';
 import { missingBackupsError } from '../../compose/refusals/migration-rules.ts';
 import { encodeFile } from '../../spec-files/delivery/cluster-files.ts';
 import { assertUnfiltered } from '../../spec-files/delivery/git/filters.ts';
+import { withText } from '../../spec-files/delivery/parts/spec-parts.ts';
 import type { DeployPlan } from './deploy-plan.ts';
 import { sourcePathOf } from './locate-project.ts';
 import { assertPortsFree } from './port-conflicts.ts';
-import { fieldsChanged, withText } from './release/choose-spec.ts';
+import { fieldsChanged } from './release/choose-spec.ts';
 import { assertRoutable } from './routes.ts';
 import { assertNoOutsideLink } from './write-deployment.ts';
 

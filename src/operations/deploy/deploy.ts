@@ -20,7 +20,7 @@ import { planDeployment, withRendering } from './plan-deployment.ts';
 import type { StackPreview } from './preview.ts';
 import type { Redactor } from './redaction.ts';
 import { guardRelease } from './release/guards.ts';
-import { controllerSpecOf, publishRelease, recordSecrets } from './release/publish.ts';
+import { controllerSpecOf, publishRelease, recordRelease } from './release/publish.ts';
 import { writeDeployment } from './write-deployment.ts';
 
 /** The steps of `skep deploy` up to the wait: read, load, guard, build, plan, ask, send, and publish or write. */
@@ -98,7 +98,7 @@ export async function runDeployment(
     }
     const { current } = plan.release;
     if (current?.releasedFrom !== undefined && changesNothing(plan, preview)) {
-      await recordSecrets(plan, plan.release, context);
+      await recordRelease(plan, plan.release, null, context);
       return { plan: { ...plan, spec: controllerSpecOf(plan, plan.release) }, preview, published: current };
     }
     const result = await publishRelease(plan, plan.release, store, context);
@@ -112,7 +112,7 @@ export async function runDeployment(
 
 /** What an operator confirms. A colleague's release of another stack changes none of it. */
 function effectsOf({ entry, rendered, release }: DeployPlan, preview: StackPreview | null): string {
-  const sentFields = release?.spec.kind === 'newer' ? release.spec.lines : [];
+  const sentFields = release?.spec.sentLines ?? [];
   return JSON.stringify([entry, rendered.desired.hash, release?.current?.releasedAt, sentFields, preview]);
 }
 

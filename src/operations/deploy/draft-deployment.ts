@@ -18,6 +18,7 @@ import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { allLocatedSpecs, type LocatedSpec, readSpecDirectory } from '../../spec-files/spec-files.ts';
 import { assertNoSecretInNames, checkDefaultEnv } from './check-variables.ts';
 import { chooseBuilds, withSetImages } from './choose-builds.ts';
+import { projectNameOf } from './choose-name.ts';
 import { planData } from './data-directories.ts';
 import type { DeployDraft, DeployRequest } from './deploy-plan.ts';
 import { findProject } from './find-project.ts';
@@ -31,7 +32,6 @@ import { withoutPublicValues } from './redaction.ts';
 import { releaseAdvice } from './release/advice.ts';
 import { chooseSpec, type SpecChoice } from './release/choose-spec.ts';
 import { draftRelease, type ReleaseInputs } from './release/draft-release.ts';
-import { withUnsentImages } from './release/entry-images.ts';
 import { bytesIn } from './release/env-files.ts';
 import { type ProjectSecrets, readSecrets, type SecretInputs } from './release/secrets.ts';
 import { readSentSecrets } from './release/sent-secrets.ts';
@@ -86,9 +86,10 @@ export async function draftDeployment(
     throw badInput(`Stack ${name} has released: true, which needs skep 0.10. ${whyNoReleases} Nothing was written.`);
   const deployed = entryIn(controller.located, name);
   const keepsImages = isReleased(deployed) && request.buildMode === 'none';
-  async function choose(): Promise<SpecChoice> {
-    const choice = await chooseSpec(local, name, controller, paths, caller);
-    return keepsImages ? withUnsentImages(choice, name, controller, paths, caller) : choice;
+  function choose(): Promise<SpecChoice> {
+    const project = { ...found.origin, name: projectNameOf(found.found, found.read) };
+    const stack = { name, project, isReplacing: request.isReplacing === true, keepsImages };
+    return chooseSpec(local, stack, controller, paths, caller);
   }
   // The secrets of a stack outlive its entry, so a run that adds the entry again is no first run.
   const isLeftover = !found.entry && !deployed && controller.releases.has(name) && whyNoReleases === null;

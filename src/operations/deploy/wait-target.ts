@@ -2,12 +2,15 @@ import { isDeepStrictEqual } from 'node:util';
 import { specHashOf } from '../../model/desired.ts';
 import { filesHashOf } from '../../model/stack.ts';
 import { checkedOutCommit } from '../../spec-files/delivery/local-version.ts';
+import { sentSpecHashOf } from '../../spec-files/delivery/parts/last-merge.ts';
 import type { WaitTarget } from '../wait/evaluate-wait.ts';
 import type { DeployPlan } from './deploy-plan.ts';
 
 /** What the status must show before `skep deploy` reports success. Other stacks do not count. */
 export async function waitTargetOf({
   request,
+  paths,
+  release,
   located,
   spec,
   current,
@@ -29,7 +32,8 @@ export async function waitTargetOf({
   const successor = { earlierHash: status?.status.specHash ?? null, routes };
   return {
     for: 'Deployed',
-    specHash: specHashOf(spec),
+    // The push of a copied stack may have merged its spec.
+    specHash: release ? specHashOf(spec) : await sentSpecHashOf(spec, paths),
     needsController: true,
     ...(checkedOut && { checkedOut }),
     stacks: { [stack.name]: filesHashOf(rendered.desired) },

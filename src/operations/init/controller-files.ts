@@ -13,7 +13,15 @@ export async function assertMayPush({ facts, plan, paths, context }: InitRun): P
   const checksPassed = new Error('the push has passed its checks');
   const stop = () => Promise.reject(checksPassed);
   const destination = { name, read: async () => fileSet, publish: stop };
-  const request = { cluster: name, located, settings: {}, force: false, by: '', extra: stop };
+  const request = {
+    cluster: name,
+    located,
+    settings: {},
+    force: false,
+    by: '',
+    needed: ['hosts', 'managers', 'workers'],
+    extra: stop,
+  };
   await pushFiles(destination, request, paths, context).catch((error: unknown) => {
     if (error !== checksPassed) throw error;
   });

@@ -48,6 +48,8 @@ export interface PlanOptions {
   readonly observed: string | null;
   /** Ask the provider to preview its changes, which creates and deletes change sets. */
   readonly changeSets?: boolean;
+  /** Adds the parts that an installed controller keeps. Not called with `observed`. */
+  readonly merge?: (located: LocatedSpec) => Promise<Pick<PlanSubject, 'located' | 'keptStacks'> | null>;
 }
 
 export interface CollectedPlans {
@@ -82,7 +84,8 @@ export async function collectPlans(options: PlanOptions, paths: Paths, deps: Pre
   try {
     const plans: Planned[] = [];
     for (const subject of selected) {
-      const plan = await planOne(subject, source, options, deps);
+      const merged = saved === null && subject.located ? await options.merge?.(subject.located) : null;
+      const plan = await planOne({ ...subject, ...merged }, source, options, deps);
       if (plan !== null) plans.push(plan);
     }
     return { plans, errors: errors };
@@ -164,7 +167,7 @@ async function planOne(
   const { engineVersionNotices } = await import('../../controller/status/engine-notices.ts');
   const { expand } = await import('../../model/desired.ts');
   const { plannedCost } = await import('../../model/planned-cost.ts');
-  const { compareSpecs } = await import('./compare-specs.ts');
+  const { compareSpecs, missingEntryWarnings } = await import('./compare-specs.ts');
   const input = await source.observe(subject);
   if (input === null) return null;
   const { observed, owner, status = null, unmanaged = null, isSaved = false } = input;
@@ -216,6 +219,7 @@ async function planOne(
       ...(adopted ? [notAdoptedWarning(observed)] : []),
       ...(located?.document.warnings ?? deletionWarnings),
       ...stackNoticesOf(observed),
+      ...(isSaved && record ? missingEntryWarnings(spec, record.spec) : []),
       ...(located && spec.spec.engine.version ? describeEngineChanges(engines, spec.spec.engine.version) : []),
     ],
     forecast: {

@@ -27,6 +27,15 @@ export function compareSpecs(spec: ClusterSpec, record: ClusterRecord | null, is
   return { specChanges, notCompared: spec.spec.aws?.template ? [TEMPLATE] : [] };
 }
 
+/** A status file does not show which repository has sent an entry. */
+export function missingEntryWarnings({ spec }: ClusterSpec, accepted: ClusterSpec): readonly string[] {
+  const missing = (accepted.spec.stacks ?? []).filter(({ name }) => !spec.stacks?.some((one) => one.name === name));
+  if (!spec.controller || missing.length === 0) return [];
+  return [
+    `this spec lacks the entries of ${missing.map(({ name }) => name).join(', ')}. If another repository has sent them, a push leaves them as they are`,
+  ];
+}
+
 function infrastructureGapOf({ spec }: ClusterSpec): string {
   const resources = spec.aws ? 'firewall rules, CloudFormation stacks and ' : '';
   return `the provider's infrastructure, such as ${resources}the engines of existing servers. A status file does not show how the edited spec affects it, so steps may be missing`;

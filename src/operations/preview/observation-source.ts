@@ -32,6 +32,8 @@ export interface PlanSubject {
   readonly located: LocatedSpec | null;
   /** Other specs with the same name. If there are any, none is applied. */
   readonly duplicates?: readonly LocatedSpec[];
+  /** The stacks whose entries and files the controller keeps, such as those of another repository. */
+  readonly keptStacks?: readonly string[];
 }
 
 interface PlanInput {
@@ -97,7 +99,7 @@ export function createLiveSource(paths: Paths, deps: PreviewDeps): ObservationSo
     return provider;
   };
   return {
-    async observe({ name, located }) {
+    async observe({ name, located, keptStacks = [] }) {
       const status = await readStatus(paths.status, name);
       const kind = located?.document.spec?.spec.provider ?? status?.status.provider;
       if (!kind) return null;
@@ -113,7 +115,12 @@ export function createLiveSource(paths: Paths, deps: PreviewDeps): ObservationSo
       if (observed === null) return null;
       const unmanaged = document && (await observeUnmanagedSwarm(name, document, observed, provider, deps));
       const { withLastKnownState } = await import('../../controller/last-known-state.ts');
-      const declared = await stacksOf(name, located, observed, paths, deps);
+      const declared = (await stacksOf(name, located, observed, paths, deps)).map(
+        (stack): ObservedStack =>
+          stack.desired && keptStacks.includes(stack.name)
+            ? { ...stack, desired: { ...fail(RELEASE_MISSING), isWithheld: true } }
+            : stack,
+      );
       const foreignStacks = stacksDeployedByOthers(declared, observed);
       const stacks =
         document && foreignStacks.length > 0 && !isSimulated(kind)

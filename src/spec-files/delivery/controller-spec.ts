@@ -7,7 +7,7 @@ import type { Paths } from '../../model/paths.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 
 /**
- * Saves the controller's spec in the state directory, because it may be in no repository: `skep deploy` commits nothing.
+ * Saves a spec with the controller's parts in the state directory, because they may be in no repository: `skep deploy` commits nothing.
  * Returns the command that replaces the local spec with it, or null if it cannot be saved.
  */
 export async function saveControllerSpec(remote: LocatedSpec, localPath: string, paths: Paths): Promise<string | null> {
@@ -27,6 +27,6 @@ export const takeSpecAdvice = (command: string | null): readonly string[] =>
   command === null
     ? []
     : [
-        "If nobody has committed the controller's spec, take it, commit it, and then repeat your change:",
+        "If this repository does not have the controller's version, take it, commit it, and then repeat your change:",
         `  ${command}`,
       ];

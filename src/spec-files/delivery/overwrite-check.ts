@@ -1,21 +1,32 @@
+import { join } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { CliError } from '../../base/exit.ts';
-import { runGit } from '../../base/git.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { FileSet, Files } from '../../model/installed/file-set.ts';
 import type { Paths } from '../../model/paths.ts';
 import { dayAndTime } from '../../report/time.ts';
-import { describeChanges, filterFiles, isProjectPath, projectPath, specIn, specsPath } from './cluster-files.ts';
-import { saveControllerSpec, takeSpecAdvice } from './controller-spec.ts';
-import { filesAt, ignoredPaths } from './git/work-tree.ts';
+import { searchHistory } from '../git-history.ts';
+import type { LocatedSpec } from '../spec-files.ts';
+import {
+  describeChanges,
+  encodeFile,
+  filterFiles,
+  isProjectPath,
+  projectPath,
+  specIn,
+  specsPath,
+} from './cluster-files.ts';
+import { takeSpecAdvice } from './controller-spec.ts';
+import { ignoredPaths } from './git/work-tree.ts';
 import { digestOf, readLastPush } from './last-push.ts';
-import { specOriginOf } from './spec-origin.ts';
+import { mayOfferForce, takeCommandOf, withSenders } from './parts/explain-merge.ts';
+import { ancestryOf, historyOf } from './parts/history.ts';
+import type { SpecMerge } from './parts/merge-spec.ts';
+import { originsIn } from './parts/origins.ts';
+import { removedStacks } from './parts/spec-parts.ts';
 
 /** A push would replace files that this directory has not seen. */
 export class UnseenPush extends CliError {}
-
-/** How many commits are searched for the files of a push that had uncommitted changes. */
-const MAX_COMMITS = 20;
 
 /** The pushed files that `project` replaces or removes, and that this directory has neither pushed nor has in its history. */
 export async function unseenPaths(
@@ -33,15 +44,32 @@ export async function unseenPaths(
     return known === digestOf(content) ? [] : path;
   });
   if (unknown.length === 0) return [];
+  const originOf = originsIn(pushed, null);
   // Outside of a work tree, or without git, there is no history.
-  const sent = { ...pushed, ...specOriginOf(pushed) };
-  const seen = await seenInHistory(sent, unknown, paths.specs, caller).catch((): readonly string[] => []);
-  return unknown.filter((path) => !seen.includes(path));
+  const ignored = await ignoredPaths(paths.specs, unknown, caller).catch(() => unknown);
+  const unseen = new Set(unknown);
+  async function search(): Promise<true | null> {
+    const isAncestor = ancestryOf(paths.specs, caller);
+    for (const path of unseen) {
+      const { commit, at } = originOf(path);
+      const history = historyOf(join(paths.specs, specsPath(path)), encodeFile, caller);
+      const matches = (content: string | null): boolean => content === pushed?.files[path];
+      const isInCommit =
+        commit !== null && (await isAncestor(commit)) && (!ignored.includes(path) || matches(await history.at(commit)));
+      if (isInCommit || (await history.hadSince(at, matches))) unseen.delete(path);
+    }
+    return [...unseen].every((path) => ignored.includes(path)) || null;
+  }
+  await searchHistory(paths.specs, search, caller);
+  return [...unseen];
 }
 
-/** Refuses to replace or remove the files of `unseenPaths`. */
+/**
+ * Refuses to replace or remove the files of `unseenPaths`, and the parts that the merge refuses.
+ * @param merge null if the spec is judged as one file
+ */
 export async function assertNoUnseenPush(
-  cluster: string,
+  { located, merge }: { readonly located: LocatedSpec; readonly merge: SpecMerge | null },
   current: FileSet,
   project: Files,
   paths: Paths,
@@ -49,65 +77,42 @@ export async function assertNoUnseenPush(
 ): Promise<void> {
   const { pushed } = current;
   if (pushed === null) return;
-  const { by, at } = specOriginOf(pushed);
-  const unseen = await unseenPaths(cluster, current, project, paths, caller);
+  const cluster = located.document.name ?? '';
+  const remote = merge?.remote ?? specIn(pushed.files, cluster, paths.specs);
+  const specFile = remote ? projectPath(paths.specs, remote.file.path) : '';
+  const judged = filterFiles(pushed.files, (path) => merge !== null && path === specFile);
+  const unseen = await unseenPaths(cluster, current, { ...project, ...judged }, paths, caller);
+  const refused = merge?.decisions.filter(({ outcome }) => outcome === 'refuse') ?? [];
+  if (unseen.length + refused.length === 0) return;
+
+  const { by, at } = refused[0]?.origin ?? originsIn(pushed, null)(unseen[0] ?? '');
   const isUnseen = (path: string): boolean => unseen.includes(path);
-  const changes = describeChanges(filterFiles(pushed.files, isUnseen), filterFiles(project, isUnseen));
-  if (changes.length === 0) return;
   const ignored = await ignoredPaths(paths.specs, unseen, caller).catch((): readonly string[] => []);
+  const isUnreadable = isUnseen(specFile) && !remote?.document.spec;
   const remedies = [
-    ...(ignored.length < changes.length ? ['Pull or merge those changes first.'] : []),
+    ...(isUnreadable
+      ? ["This version of skep cannot read the controller's spec: upgrade it if a newer one sent that."]
+      : []),
+    ...(ignored.length < unseen.length + refused.length ? ['Pull or merge those changes first.'] : []),
     ...ignored.map(
       (path) =>
         `git ignores ${specsPath(path)}: get the current version from whoever pushed it. If you remove your copy from the directory instead, the controller keeps its own.`,
     ),
+    ...(mayOfferForce(located, remote, merge?.kept ?? [])
+      ? [`To replace the controller's files anyway: ${SKEP.push(cluster, { force: true })}`]
+      : []),
   ];
-  const stacksIn = (files: Files): readonly string[] =>
-    specIn(files, cluster, paths.specs)?.document.spec?.spec.stacks?.map(({ name }) => name) ?? [];
-  const remaining = stacksIn(project);
-  const removed = stacksIn(pushed.files).filter((name) => !remaining.includes(name));
-  const remote = specIn(pushed.files, cluster, paths.specs);
-  const isSpecUnseen = remote && isUnseen(projectPath(paths.specs, remote.file.path));
-  const takeCommand = isSpecUnseen ? await saveControllerSpec(remote, remote.file.path, paths) : null;
+  const removed = removedStacks(remote, merge?.merged ?? located);
   throw new UnseenPush(
     [
       `The controller has files that did not come from this directory or its git history (last push: ${by}, ${dayAndTime(at)}). Your push would have:`,
-      ...changes.map((line) => `  ${line}`),
+      ...(refused.length > 0 ? [`  changed ${specsPath(specFile)}: ${withSenders(refused)}`] : []),
+      ...describeChanges(filterFiles(pushed.files, isUnseen), filterFiles(project, isUnseen)).map(
+        (line) => `  ${line}`,
+      ),
       ...(removed.length > 0 ? [`  removed these stacks from the spec: ${removed.join(', ')}`] : []),
-      `Nothing was sent. ${remedies.join(' ')} To replace the controller's files anyway: ${SKEP.push(cluster, { force: true })}`,
-      ...takeSpecAdvice(takeCommand),
+      `Nothing was sent. ${remedies.join(' ')}`,
+      ...takeSpecAdvice(merge && refused.length > 0 ? await takeCommandOf(merge, paths) : null),
     ].join('\n'),
   );
-}
-
-/** Those of `paths` whose pushed version is in an ancestor of HEAD. */
-async function seenInHistory(
-  { commit, at, files }: NonNullable<FileSet['pushed']>,
-  paths: readonly string[],
-  specs: string,
-  caller: Caller,
-): Promise<readonly string[]> {
-  const ignored = await ignoredPaths(specs, paths, caller);
-  const tracked = paths.filter((path) => !ignored.includes(path));
-  if (commit !== null) {
-    const { code } = await runGit(specs, ['merge-base', '--is-ancestor', '--end-of-options', commit, 'HEAD'], caller);
-    if (code === 0) {
-      const onceTracked = await filesAt(specs, commit, ignored, caller);
-      return [...tracked, ...ignored.filter((path) => onceTracked[path] === files[path])];
-    }
-  }
-  // The files were pushed first, or from another repository, and committed later. An earlier commit proves nothing: the push may have been a rollback.
-  const since = `--since=${new Date(at - 1_000).toISOString()}`;
-  const { stdout } = await runGit(specs, ['rev-list', '--reverse', since, 'HEAD', '--', '.'], caller);
-  const seen = new Set<string>();
-  for (const later of stdout.toString().split('\n').filter(Boolean).slice(0, MAX_COMMITS)) {
-    const committed = await filesAt(
-      specs,
-      later,
-      tracked.filter((path) => !seen.has(path)),
-      caller,
-    );
-    for (const [path, content] of Object.entries(committed)) if (content === files[path]) seen.add(path);
-  }
-  return [...seen];
 }

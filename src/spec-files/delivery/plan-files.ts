@@ -1,4 +1,4 @@
-import type { Caller } from '../../base/caller.ts';
+import type { Caller, TimedCaller } from '../../base/caller.ts';
 import type { Clock } from '../../base/clock.ts';
 import { badInput, CliError } from '../../base/exit.ts';
 import { parseFile } from '../../model/cluster-spec/parse.ts';
@@ -23,6 +23,9 @@ import { gitSourceIn, sshHostOf } from './git/source.ts';
 import { cleanCommitOf, describeGitSource, type RemoteFiles, readRemoteFiles } from './git/work-tree.ts';
 import { rememberPush } from './last-push.ts';
 import { localReleaseFiles, removeMovedReleases } from './local-release-store.ts';
+import { rememberMerge } from './parts/last-merge.ts';
+import { originsFile } from './parts/origins.ts';
+import { partsOf } from './parts/spec-parts.ts';
 import { projectFilesToPush } from './push.ts';
 import { convertedReleases } from './releases.ts';
 
@@ -120,7 +123,7 @@ export async function publishPlannedFiles(
   destination: FileDestination,
   { cluster, planned, extra, isFirst, by }: Publication,
   paths: Paths,
-  caller: Caller,
+  caller: Caller & TimedCaller,
 ): Promise<void> {
   const current = await destination.read();
   const pushed = current?.pushed ?? null;
@@ -133,7 +136,11 @@ export async function publishPlannedFiles(
   const kept = filterFiles(pushed?.files ?? {}, (path) => planned.project === null || !isProjectPath(path));
   const converted =
     current && planned.remote && convertedReleases(current, specIn(planned.remote.files, cluster, paths.specs));
-  const files = { ...kept, ...converted, ...planned.settings, ...extra, ...planned.project };
+  const layer = { ...kept, ...converted, ...planned.settings, ...extra, ...planned.project };
+  const files = {
+    ...layer,
+    ...(planned.project && (await originsFile({ cluster, pushed, layer, by }, paths, caller))),
+  };
   const ownCommit = planned.project && !planned.git ? await cleanCommitOf(paths.specs, caller) : null;
   const commit = planned.project ? ownCommit : (pushed?.commit ?? null);
   const head = await publishLayer(destination, cluster, {
@@ -144,5 +151,8 @@ export async function publishPlannedFiles(
     base: pushed?.digest ?? null,
   });
   if (planned.project) await rememberPush(cluster, { files, own: planned.project, head }, paths);
+  const spec = specIn({ ...planned.remote?.files, ...planned.project }, cluster, paths.specs);
+  if (spec)
+    await rememberMerge({ local: spec, remote: spec, sent: [...partsOf(spec).keys()], at: caller.clock.now() }, paths);
   await removeMovedReleases(files, cluster, paths);
 }

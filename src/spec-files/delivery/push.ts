@@ -1,6 +1,4 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import type { Caller } from '../../base/caller.ts';
+import type { Caller, TimedCaller } from '../../base/caller.ts';
 import { describeError } from '../../base/events.ts';
 import { badInput, CliError } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
@@ -27,8 +25,14 @@ import { gitSourceIn } from './git/source.ts';
 import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
 import { rememberPush } from './last-push.ts';
 import { assertNoUnseenPush } from './overwrite-check.ts';
+import { assertMergeable, describeKeptParts, outdatedPartsOf, takeCommandOf } from './parts/explain-merge.ts';
+import { rememberMerge } from './parts/last-merge.ts';
+import { compareWithDirectory, withKeptFiles, withoutFilesOf } from './parts/merge-files.ts';
+import { mergeForPush, partsWith, type SpecMerge } from './parts/merge-spec.ts';
+import { originsFile } from './parts/origins.ts';
+import { differingParts, removedStacks } from './parts/spec-parts.ts';
 import { assertKeepsReleases } from './release-check.ts';
-import { convertedReleases, entryIn, filesOfReleases, isReleasePath, releasesIn } from './releases.ts';
+import { convertedReleases, filesOfReleases, isReleasePath, releasesIn } from './releases.ts';
 import { specOriginFile } from './spec-origin.ts';
 
 interface PushRequest {
@@ -38,15 +42,21 @@ interface PushRequest {
   readonly settings: Files;
   /** Replace files that were pushed from another computer. */
   readonly force: boolean;
+  /** With `force`: rejects unless these stacks may leave the spec. */
+  readonly confirmRemoval?: ((stacks: readonly string[]) => Promise<void>) | undefined;
+  /** The parts of the spec that the command works with, and that therefore must not be outdated. */
+  readonly needed?: readonly string[] | undefined;
   /** The operator. */
   readonly by: string;
   /** Returns more files outside of the project, given the pushed layer. Called once all checks have passed. */
-  readonly extra?: (before: Files) => Promise<Files>;
+  readonly extra?: (before: Files, sent: LocatedSpec) => Promise<Files>;
 }
 
 export interface PushResult {
   /** See `describeChanges`. */
   readonly changes: readonly string[];
+  /** Sentences about what the controller has kept, although this directory differs. */
+  readonly notes: readonly string[];
   /** The repository that supplies the other files. Null if there is none. */
   readonly git: GitSource | null;
   /** Files that git ignores here, but that the deployed branch tracks. The branch's version is in effect. */
@@ -55,14 +65,16 @@ export interface PushResult {
   readonly retained: readonly string[];
 }
 
-const MAX_ATTEMPTS = 4;
+/** Each lost race means that another run has published, so this many runs can start at once. */
+const MAX_ATTEMPTS = 30;
+const MAX_ATTEMPTS_AFTER_LOSS = 4;
 
 /** Sends a cluster's files to its controller. Rejects with a message for the operator. */
 export async function pushFiles(
   destination: FileDestination,
   request: PushRequest,
   paths: Paths,
-  caller: Caller,
+  caller: Caller & TimedCaller,
 ): Promise<PushResult> {
   let lost: LostPush | null = null;
   let isConfirmed = false;
@@ -73,7 +85,8 @@ export async function pushFiles(
     } catch (error) {
       // A release also changes the pushed layer, and so does a commit that stops tracking a file. All checks run again.
       const isLost = request.force && error instanceof LostPush;
-      if (!(isLost || error instanceof ConcurrentPush) || attempt === MAX_ATTEMPTS) throw error;
+      if (!(isLost || error instanceof ConcurrentPush) || attempt >= (isLost ? MAX_ATTEMPTS_AFTER_LOSS : MAX_ATTEMPTS))
+        throw error;
       const latest: LostPush | null = error instanceof LostPush ? error : null;
       isConfirmed = latest !== null && latest.digest === lost?.digest;
       lost = latest;
@@ -83,42 +96,72 @@ export async function pushFiles(
 
 async function tryPush(
   destination: FileDestination,
-  { cluster, located, settings, force, by, extra, lost }: PushRequest & { readonly lost: LostPush | null },
+  request: PushRequest & { readonly lost: LostPush | null },
   paths: Paths,
-  caller: Caller,
+  caller: Caller & TimedCaller,
 ): Promise<PushResult> {
+  const { cluster, located, settings, force, by, extra, lost, needed = [] } = request;
   const current = await destination.read();
   if (current === null)
     throw new CliError(
       `The installation is incomplete, or its files were deleted. To repair it: ${SKEP.install(cluster)}`,
     );
-  const before = current.pushed?.files ?? {};
+  const { pushed } = current;
+  const before = pushed?.files ?? {};
   const git = gitSourceIn(before);
-  const local = await projectFilesToPush(located, before, git !== null, paths, caller);
-  const project = { ...pushedFilesOfBranch(current, cluster), ...local };
-  const converted = git === null ? convertedReleases(current, located) : {};
+  const remote = git === null ? specIn(before, cluster, paths.specs) : null;
+  const merge =
+    !force && pushed && remote?.document.spec && located.document.spec
+      ? await mergeForPush({ local: located, remote, pushed }, needed, paths, caller)
+      : null;
+  const kept = merge?.kept ?? [];
+  const isMerged = kept.length > 0;
+  if (merge && partsWith(merge, 'refuse').length === 0) assertMergeable(merge);
+  // Without a change of a part, the spec's text does not alternate between those of the repositories.
+  const sent = isMerged && merge?.decisions.length === kept.length ? merge.remote : (merge?.merged ?? located);
+  const withOwnFiles = withoutFilesOf((part) => kept.includes(part), sent);
+  const local = await projectFilesToPush(withOwnFiles, before, git !== null, paths, caller);
+  const project = isMerged
+    ? withKeptFiles(local, before, cluster)
+    : { ...pushedFilesOfBranch(current, cluster), ...local };
+  const converted = git === null ? convertedReleases(current, sent) : {};
+  const removed = removedStacks(remote, sent);
   if (!force) {
-    if (git === null) await assertKeepsReleases(current, located, project, paths, caller);
+    if (git === null) await assertKeepsReleases(current, sent, isMerged, project, paths, caller);
     // The files of a converted stack leave the project, but are not lost.
-    const moved = filesOfReleases(converted, located, paths.specs);
-    await assertNoUnseenPush(cluster, current, { ...moved, ...project }, paths, caller);
-  }
+    const moved = filesOfReleases(converted, sent, paths.specs);
+    await assertNoUnseenPush({ located, merge }, current, { ...moved, ...project }, paths, caller);
+  } else if (removed.length > 0) await request.confirmRemoval?.(removed);
   const others = { ...filterFiles(before, (path) => !isProjectPath(path)), ...converted, ...settings };
   assertSopsKey({ ...filesOf(current), ...project, ...others });
 
-  const layer = { ...others, ...(await extra?.(before)), ...project };
-  const files = { ...layer, ...originAfterPush(current, layer, cluster, paths) };
-  const commit = git === null ? await cleanCommitOf(paths.specs, caller) : null;
+  const layer = { ...others, ...(await extra?.(before, sent)), ...project };
+  const changes = describeChanges(before, layer);
+  const origins = git ? {} : await originsFile({ cluster, pushed, layer, by, earlier: merge?.earlier }, paths, caller);
+  const files = { ...layer, ...origins, ...originAfterPush(current, { ...layer, ...origins }, cluster, paths) };
+  // No commit has a merged spec. With one, skep 0.11 would take its own file for newer, and remove the other entries.
+  const mergedCommit = changes.length === 0 ? (pushed?.commit ?? null) : null;
+  const commit = isMerged ? mergedCommit : git === null ? await cleanCommitOf(paths.specs, caller) : null;
   // After a recovery, the swarm may name files that no surviving manager has. Only those are replaced unread.
-  const base = lost ? lost.digest : (current.pushed?.digest ?? null);
+  const base = lost ? lost.digest : (pushed?.digest ?? null);
   const head = await publishLayer(destination, cluster, { layer: 'pushed', files, commit, by, base });
-  const own = filterFiles(local, (path) => existsSync(join(paths.specs, specsPath(path))));
+  const { own, differing } = compareWithDirectory(git ? local : project, sent, !isMerged, paths);
   await rememberPush(cluster, { files, own, head }, paths);
+  if (git === null)
+    await rememberMerge(
+      { local: located, remote: sent, sent: differingParts(remote, sent), at: caller.clock.now() },
+      paths,
+    );
   const overridden = Object.keys(own).filter((path) => current.git?.files[path] !== undefined);
-  const isRetained = git === null && located.document.spec?.spec.deletionPolicy === 'Retain';
-  const earlier = isRetained ? (specIn(before, cluster, paths.specs)?.document.spec?.spec.stacks ?? []) : [];
-  const retained = earlier.flatMap(({ name }) => (entryIn(located, name) ? [] : name));
-  return { changes: describeChanges(before, layer), git, overridden: overridden.map(specsPath), retained };
+  const retained = sent.document.spec?.spec.deletionPolicy === 'Retain' ? removed : [];
+  const notes = merge && isMerged ? await describeKept(merge, differing, paths) : [];
+  return { changes, notes, git, overridden: overridden.map(specsPath), retained };
+}
+
+async function describeKept(merge: SpecMerge, files: readonly string[], paths: Paths): Promise<readonly string[]> {
+  const command = outdatedPartsOf(merge).length > 0 ? await takeCommandOf(merge, paths) : null;
+  const line = `The controller keeps its version of these files, because it keeps the parts of the spec that use them: ${files.map(specsPath).join(', ')}`;
+  return [...describeKeptParts(merge, command), ...(files.length > 0 ? [line] : [])];
 }
 
 /**

@@ -34,10 +34,12 @@ export function assertCommitKeepsReleases(
  * Refuses a push that would return a released stack to its copy unasked, or with other secrets. The copy is as old as the
  * stack's conversion, and a release is no project file, so `assertNoUnseenPush` does not protect it.
  * @param project the files to push
+ * @param isMerged `located` has parts that the local file lacks, and that `--force` would replace
  */
 export async function assertKeepsReleases(
   current: FileSet,
   located: LocatedSpec,
+  isMerged: boolean,
   project: Files,
   { specs }: Paths,
   caller: Caller,
@@ -60,9 +62,12 @@ export async function assertKeepsReleases(
     );
     // Outside of a work tree, nothing is ignored.
     const secrets = await ignoredPaths(specs, changed, caller).catch((): readonly string[] => []);
+    const remedy = isMerged
+      ? `To get the release's versions: ${SKEP.saveSecrets(cluster, name)}`
+      : `To replace them with yours: ${SKEP.push(cluster, { force: true })}`;
     if (secrets.length > 0)
       throw new CliError(
-        `The release of ${name} has other versions of these files, which git ignores: ${secrets.map(specsPath).join(', ')}. Nothing was sent. To replace them with yours: ${SKEP.push(cluster, { force: true })}`,
+        `The release of ${name} has other versions of these files, which git ignores: ${secrets.map(specsPath).join(', ')}. Nothing was sent. ${remedy}`,
       );
   }
 }

@@ -1,6 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import type { Caller } from '../../base/caller.ts';
+import type { Caller, TimedCaller } from '../../base/caller.ts';
 import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { ReadEntry } from '../../compose/project/entries.ts';
@@ -10,23 +8,14 @@ import type { GitSource } from '../../model/installed/routes.ts';
 import type { Paths } from '../../model/paths.ts';
 import { isReleased, type StackSource, stackSourceSchema } from '../../model/stack-source.ts';
 import type { LocatedSpec } from '../spec-files.ts';
-import {
-  decodeFile,
-  encodeFile,
-  entriesIn,
-  filterFiles,
-  isProjectPath,
-  projectPath,
-  referencedPathsIn,
-  specIn,
-  specsPath,
-} from './cluster-files.ts';
+import { encodeFile, entriesIn, filterFiles, isProjectPath, specIn } from './cluster-files.ts';
 import { ConcurrentPush, type FileDestination, publishLayer } from './destination.ts';
 import { gitSourceIn } from './git/source.ts';
-import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
+import { cleanCommitOf } from './git/work-tree.ts';
 import { rememberPush, rememberRelease } from './last-push.ts';
-import { unseenPaths } from './overwrite-check.ts';
-import { assertSopsKey, projectFilesToPush } from './push.ts';
+import { compareWithDirectory } from './parts/merge-files.ts';
+import { originsFile } from './parts/origins.ts';
+import { assertSopsKey } from './push.ts';
 import {
   convertedReleases,
   entryIn,
@@ -67,11 +56,13 @@ interface ReleasePublication {
   readonly source: StackSource;
   /** The hashes of the stack's deployments until now: see `ReplacedSecret`. */
   readonly deployments?: readonly string[];
-  /** From `filesToSend`. If omitted, the controller keeps its spec. */
+  /** The spec and its files. If omitted, the controller keeps its spec. */
   readonly project?: Files | undefined;
+  /** See `SpecMerge`. */
+  readonly earlier?: Readonly<Record<string, string>> | undefined;
   /**
    * How the spec in `project` relates to the specs directory. `isCommitted`: it is the file as git sees it now. `isOwn`: it
-   * is the file as the run leaves it. Both default to true.
+   * has no part that the controller kept. Both default to true.
    */
   readonly spec?: { readonly isCommitted: boolean; readonly isOwn: boolean };
 }
@@ -106,7 +97,7 @@ interface FileSetStoreOptions {
 }
 
 /** The store of a controller on the managers, or on its own instance. */
-export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller): ReleaseStore {
+export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller & TimedCaller): ReleaseStore {
   const { cluster, destination, paths, extra } = options;
 
   async function read(): Promise<ControllerFiles> {
@@ -132,7 +123,8 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
     return { located, read: entries, git, specOrigin: git ? null : origin, set, releases, releaseOf };
   }
 
-  async function publish(base: ControllerFiles, { stack, source, deployments, project, spec }: ReleasePublication) {
+  async function publish(base: ControllerFiles, publication: ReleasePublication) {
+    const { stack, source, deployments, project, spec, earlier } = publication;
     const { set } = base;
     if (!set?.pushed) throw new Error('the base was not read from this store');
     if (project && base.git) throw new Error('the spec of a controller that follows git is never sent');
@@ -150,7 +142,11 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
     };
     assertSopsKey(layer);
     const by = source.releasedBy;
-    const files = { ...layer, ...specOriginFile(set.pushed, layer, base.located?.document.spec ?? null) };
+    const release = { stack, at: source.releasedAt, repository: source.origin.repository };
+    const origins = base.git
+      ? {}
+      : await originsFile({ cluster, pushed: set.pushed, layer, by, earlier, release }, paths, caller);
+    const files = { ...layer, ...origins, ...specOriginFile(set.pushed, layer, base.located?.document.spec ?? null) };
     // The layer's commit stays that of the spec, against which the next push is checked.
     const commit = !project
       ? set.pushed.commit
@@ -165,8 +161,10 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
         by,
         base: set.pushed.digest,
       });
-      if (project && spec?.isOwn !== false)
-        await rememberPush(cluster, { files, own: ownFilesOf(project, paths), head }, paths);
+      if (project && next) {
+        const { own } = compareWithDirectory(project, next, spec?.isOwn !== false, paths);
+        await rememberPush(cluster, { files, own, head }, paths);
+      }
       await rememberRelease(cluster, head, paths);
       return 'published';
     } catch (error) {
@@ -201,43 +199,4 @@ function copyTextOf({ located, releaseOf }: ControllerFiles, stack: string): str
   const entry = entryIn(located, stack);
   const copy = entry && !isReleased(entry) && releaseOf(stack);
   return copy ? JSON.stringify(copy) : undefined;
-}
-
-/** Those of the sent files that came from this directory. */
-function ownFilesOf(project: Files, { specs }: Paths): Files {
-  const pathOf = (path: string): string => join(specs, specsPath(path));
-  return filterFiles(
-    project,
-    (path) =>
-      existsSync(pathOf(path)) &&
-      (decodeFile(project[path]).includes('ClusterSpec') || encodeFile(readFileSync(pathOf(path))) === project[path]),
-  );
-}
-
-/**
- * The project files that go with a spec. The controller keeps its version of a file that git ignores, and of one that
- * has changes which this directory has not seen: `skep push` replaces those. The caller checks the spec itself.
- * @param located the spec to send, which need not be saved yet
- */
-export async function filesToSend(
-  located: LocatedSpec,
-  { set }: ControllerFiles,
-  paths: Paths,
-  caller: Caller,
-): Promise<Files> {
-  const before = set?.pushed?.files ?? {};
-  const local = await projectFilesToPush(located, before, false, paths, caller);
-  const specFile = projectPath(paths.specs, located.file.path);
-  const changed = Object.keys(local).filter(
-    (path) => path !== specFile && path in before && before[path] !== local[path],
-  );
-  if (!set || changed.length === 0) return local;
-  // Outside of a work tree, nothing is ignored.
-  const ignored = await ignoredPaths(paths.specs, changed, caller).catch((): readonly string[] => []);
-  const unseen = await unseenPaths(located.document.name ?? '', set, local, paths, caller);
-  const isKept = (path: string): boolean => changed.includes(path) && (ignored.includes(path) || unseen.includes(path));
-  const files = { ...local, ...filterFiles(before, isKept) };
-  // A Compose file that is kept may refer to other files than the local version does.
-  const needed = referencedPathsIn({ ...before, ...files }, located.document.name ?? '');
-  return { ...filterFiles(before, (path) => needed.includes(path)), ...files };
 }

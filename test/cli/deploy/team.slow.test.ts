@@ -203,11 +203,11 @@ describe('a stack whose controller keeps its release', () => {
       '30m',
       'M clusters/demo.yaml',
     ]);
-    expect(kept.output.match(/This run replaces|Pull, or run/g)).toEqual(['This run replaces']);
+    expect(kept.output.match(/keeps its stacks\.shop|Pull, or run/g)).toEqual(['keeps its stacks.shop']);
     expect(ben.read('clusters/demo.yaml')).toMatch(/timeout: 30m.*registryAuth: true/s);
     ben.git('checkout', '--', '.');
     await expect(ben.push()).rejects.toThrow(/Nothing was sent.*\n {2}cp /s);
-    expect((await ben.deploy({ env: { SKEP_PIPELINE: 'true' } })).output).toMatch(/is an earlier version of it\.$/m);
+    expect((await ben.deploy({ env: { SKEP_PIPELINE: 'true' } })).output).toMatch(/has an earlier version\.$/m);
     expect([(await ben.deploy()).code, timeout(), spec().spec.stacks?.[0]?.registryAuth]).toEqual([0, '30m', true]);
     ben.write(edit(ben, 40));
     const refused = await ben.deploy();

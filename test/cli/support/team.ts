@@ -137,7 +137,7 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
       secrets: (request: Partial<SecretsRequest> = {}) => runSecretsIn(directory, request),
       /** As `skep push` does. */
       async push(force = false): Promise<void> {
-        const caller = { ...harness.context, cwd: directory, env: { PATH: process.env.PATH } };
+        const caller = { ...harness.context, cwd: directory, env: { PATH: process.env.PATH }, clock: sim.clock };
         const paths = pathsOf({}, caller);
         const located = await findClusterSpec('demo', paths);
         await pushFiles(destination, { cluster: 'demo', located, settings: {}, force, by: user }, paths, caller);

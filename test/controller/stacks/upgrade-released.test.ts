@@ -82,7 +82,7 @@ describe('a built stack of skep 0.9', () => {
     const destination = objectDestination({ name: 'm1', get: async () => ({ set, etag: '' }), put: putSet }, clock);
     const located = await findClusterSpec('demo', paths);
     const request = { cluster: 'demo', located, settings: {}, force: true, by: 'bob' };
-    await pushFiles(destination, request, paths, { env: {}, signal: sim.ports.signal });
+    await pushFiles(destination, request, paths, { env: {}, clock, signal: sim.ports.signal });
     await expectUnchanged(set);
     expect(sim.status().status.stacks?.[0]?.release).toEqual({ releasedBy: 'ada' });
   });

@@ -11,8 +11,8 @@ import { decodeFile, encodeFile } from '../../../src/spec-files/delivery/cluster
 import { type FileDestination, objectDestination } from '../../../src/spec-files/delivery/destination.ts';
 import { importReleases, localReleaseStore } from '../../../src/spec-files/delivery/local-release-store.ts';
 import { planFiles, publishPlannedFiles } from '../../../src/spec-files/delivery/plan-files.ts';
-import { pushFiles } from '../../../src/spec-files/delivery/push.ts';
-import { fileSetReleaseStore, filesToSend } from '../../../src/spec-files/delivery/release-store.ts';
+import { projectFilesToPush, pushFiles } from '../../../src/spec-files/delivery/push.ts';
+import { fileSetReleaseStore } from '../../../src/spec-files/delivery/release-store.ts';
 import { entryIn } from '../../../src/spec-files/delivery/releases.ts';
 import { specDigestOf } from '../../../src/spec-files/delivery/spec-origin.ts';
 import { findClusterSpec } from '../../../src/spec-files/find-spec.ts';
@@ -94,7 +94,7 @@ describe('the store of releases', () => {
     const base = await store.read();
     expect(base.specOrigin).toEqual(first.specOrigin);
     const commit = await origin.commit({ 'prod.yaml': specWith(shopEntry('released: true, timeout: 1m')) });
-    const project = await filesToSend(await located(), base, paths, caller);
+    const project = await projectFilesToPush(await located(), {}, false, paths, caller);
     await store.publish(base, { stack: 'shop', source: aRelease(2), project });
     const earlier = [first.located?.document.spec].flatMap((spec) => (spec ? specDigestOf(spec) : []));
     expect((await store.read()).specOrigin).toMatchObject({ commit, by: 'ci', earlier });

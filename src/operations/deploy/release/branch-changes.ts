@@ -11,6 +11,18 @@ const MAX_PATHS = 200;
 /** Limits the diffs that are read. */
 const MAX_COMMITS = 500;
 
+/** Whether the remote's default branch is checked out, or contains a detached HEAD. True outside of a repository. */
+export async function isOnDefaultBranch(directory: string, caller: Caller): Promise<boolean> {
+  const current = await gitLines(directory, ['branch', '--show-current'], caller);
+  if (current === null) return true;
+  const format = '--format=%(refname) %(symref)';
+  const [line] = (await gitLines(directory, ['for-each-ref', format, ...DEFAULT_BRANCHES], caller)) ?? [];
+  const ref = line?.trim().split(' ').at(-1);
+  const [branch] = current;
+  if (branch !== undefined) return (ref ? [ref] : DEFAULT_BRANCHES).includes(`refs/remotes/origin/${branch}`);
+  return ref !== undefined && isAncestor(directory, 'HEAD', ref, caller);
+}
+
 /** What a commit adds to the remote's default branch. Undefined if that is nothing, too much, or unknown. */
 export async function unmergedChangesOf(root: string, commit: string, caller: Caller) {
   const [tip] = (await gitLines(root, ['for-each-ref', '--format=%(objectname)', ...DEFAULT_BRANCHES], caller)) ?? [];

@@ -1,34 +1,35 @@
 import { dirname, relative } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { replaceFile } from '../../../base/replace-file.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { describeSourceCommit } from '../../../model/image-names.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import { isReleased, releasedFieldsOf, type SourceCommit, type StackSource } from '../../../model/stack-source.ts';
 import { readStatus } from '../../../report/status-files.ts';
-import { changeText } from '../../../spec-files/change-spec.ts';
 import { encodeFile, filterFiles } from '../../../spec-files/delivery/cluster-files.ts';
-import { filesToSend, type ReleaseStore } from '../../../spec-files/delivery/release-store.ts';
+import { partsWith } from '../../../spec-files/delivery/parts/merge-spec.ts';
+import { withText } from '../../../spec-files/delivery/parts/spec-parts.ts';
+import type { ReleaseStore } from '../../../spec-files/delivery/release-store.ts';
 import { entryIn } from '../../../spec-files/delivery/releases.ts';
 import { saveSpec } from '../../../spec-files/save-spec.ts';
+import type { LocatedSpec } from '../../../spec-files/spec-files.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployPlan } from '../deploy-plan.ts';
 import { relativePath, sourcePathOf } from '../locate-project.ts';
 import { assertWritable } from '../write-deployment.ts';
 import { checkoutRecordOf } from './checkout-record.ts';
-import { canReplaceOlder, withText } from './choose-spec.ts';
 import type { ReleaseDraft } from './release-draft.ts';
-import { RESULT_FIELDS } from './result-fields.ts';
 import { assertKeepsRollback, earlierDeploymentsOf } from './rollback-guard.ts';
+import { localSpecAfter, rememberSpec, specPublicationOf } from './send-spec.ts';
 import { writeSentSecrets } from './sent-secrets.ts';
 
-/** Whether the run edits the spec in the specs directory. An older one also gets the controller's changes. */
-export const editsLocalSpec = ({ text, located }: DeployPlan, { spec }: ReleaseDraft): boolean =>
-  text !== located.file.text && (spec.kind !== 'older' || canReplaceOlder(spec, text));
+/** Whether the run edits the spec in the specs directory. */
+export const editsLocalSpec = ({ text }: DeployPlan, { spec }: ReleaseDraft): boolean =>
+  localSpecAfter(spec, text).file.text !== spec.local.file.text;
 
 export function sendsSpec({ text, located, project, controller }: DeployPlan, { spec }: ReleaseDraft): boolean {
-  if (spec.kind === 'directory' || spec.kind === 'git') return false;
-  return spec.kind === 'newer' || text !== located.file.text || !isReleased(entryIn(controller.located, project.name));
+  if (spec.kind !== 'pushed') return false;
+  const sendsEdits = !spec.merge || partsWith(spec.merge, 'send').length > 0;
+  return sendsEdits || text !== located.file.text || !isReleased(entryIn(controller.located, project.name));
 }
 
 /** By Compose service. An image that a build has reproduced keeps its commit. */
@@ -113,30 +114,35 @@ export async function publishRelease(
   assertKeepsRollback(latest);
   const deployments = earlierDeploymentsOf(latest);
   const source = { ...sourceOf(plan, release, context.clock.now()), ...checkout };
-  const sentText = withOtherResults(plan);
-  const sent = sendsSpec(plan, release) ? withText(plan.located, sentText) : null;
-  const files = sent ? await filesToSend(sent, controller, paths, context) : undefined;
-  const isEdited = editsLocalSpec(plan, release);
-  // If git restores an older spec, that must not count as this directory's successor of the colleagues' changes.
-  const isOwn = release.spec.kind !== 'older' && sentText === (isEdited ? text : file.text);
-  const spec = { isCommitted: sentText === file.text, isOwn };
-  const result = await store.publish(controller, { stack: project.name, source, deployments, project: files, spec });
+  const sent = sendsSpec(plan, release) ? withText(plan.located, text) : null;
+  const spec = sent && (await specPublicationOf(release.spec, sent, controller, paths, context));
+  const earlier = release.spec.merge?.earlier;
+  const result = await store.publish(controller, { stack: project.name, source, deployments, earlier, ...spec });
   if (result === 'conflict') return null;
-  if (isEdited)
-    await saveSpec({ path: file.path, shown: file.shown, before: file.text, after: text, name: request.cluster });
+  const after = localSpecAfter(release.spec, text).file.text;
+  if (after !== file.text)
+    await saveSpec({ path: file.path, shown: file.shown, before: file.text, after, name: request.cluster });
   if (request.takeover) await replaceFile(sourcePathOf(project, project.takeoverPath), request.takeover.text);
-  await recordSecrets(plan, release, context);
+  await recordRelease(plan, release, sent, context);
   return { source, spec: sent?.document.spec ?? controllerSpecOf(plan, release) };
 }
 
-export const recordSecrets = ({ request, paths, project }: DeployPlan, release: ReleaseDraft, context: DeployContext) =>
-  writeSentSecrets(paths, request.cluster, project.name, release.sent).catch((error: Error) =>
-    context.warn(`Warning: cannot record this release in ${relative(context.cwd, paths.state)}: ${error.message}`),
-  );
+/** Writes to the state directory. @param sent null if the controller has kept its spec */
+export const recordRelease = (
+  { request, paths, project }: DeployPlan,
+  release: ReleaseDraft,
+  sent: LocatedSpec | null,
+  context: DeployContext,
+) =>
+  writeSentSecrets(paths, request.cluster, project.name, release.sent)
+    .then(() => rememberSpec(release.spec, sent, paths, context))
+    .catch((error: Error) =>
+      context.warn(`Warning: cannot record this release in ${relative(context.cwd, paths.state)}: ${error.message}`),
+    );
 
 /** The spec that the controller has after a run that sends none. */
 export function controllerSpecOf({ controller, spec }: DeployPlan, release: ReleaseDraft): ClusterSpec {
-  const isPushed = release.spec.kind !== 'directory' && release.spec.kind !== 'git';
+  const isPushed = release.spec.kind === 'pushed';
   return (isPushed ? controller.located?.document.spec : null) ?? spec;
 }
 
@@ -150,18 +156,4 @@ export async function whyReplaced({ project }: DeployPlan, published: StackSourc
     return null;
   const commit = latest.commit ? `: ${describeSourceCommit(latest.commit)}` : '';
   return `a later release by ${latest.releasedBy} has replaced this one${commit}`;
-}
-
-/** The spec to send. The other stacks keep the images that they have, which the local spec may lack. */
-function withOtherResults({ request, project, spec, text, controller }: DeployPlan): string {
-  const changes = (spec.spec.stacks ?? []).flatMap((entry, index) => {
-    const deployed = entry.name === project.name ? undefined : entryIn(controller.located, entry.name);
-    const fields = [...RESULT_FIELDS, ...(entry.released === undefined ? (['released'] as const) : [])];
-    return fields.flatMap((field) => {
-      const value = deployed?.[field];
-      const isKept = value === undefined || isDeepStrictEqual(value, entry[field]);
-      return isKept ? [] : { path: `spec.stacks[${index}].${field}`, value };
-    });
-  });
-  return changeText(text, request.cluster, changes).text;
 }

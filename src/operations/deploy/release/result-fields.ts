@@ -1,7 +1,7 @@
 import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
 
 /** The fields of an entry that are the result of a run, and no choice. With `released: true`, only the release has them. */
-export const RESULT_FIELDS = ['built', 'imageVolumes', 'imageChecks', 'privateFiles'] as const;
+const RESULT_FIELDS = ['built', 'imageVolumes', 'imageChecks', 'privateFiles'] as const;
 
 type Fields = Partial<StackDeclaration>;
 

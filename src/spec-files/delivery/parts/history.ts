@@ -1,0 +1,81 @@
+import { relative, sep } from 'node:path';
+import type { Caller } from '../../../base/caller.ts';
+import { runGit } from '../../../base/git.ts';
+import { decodeText } from '../../../base/text-file.ts';
+import { realPathOf, repositoryOf } from '../../ask-git.ts';
+import { gitLines } from '../../git-history.ts';
+import type { LocatedSpec } from '../../spec-files.ts';
+import { type Parts, partsIn } from './spec-parts.ts';
+
+/** What the commits of HEAD say about one file. Outside of a work tree, or without git, there are none. Times are in ms since the epoch. */
+export interface FileHistory<T> {
+  /** Null if the clone lacks the commit, or the commit lacks the file. */
+  at(commit: string): Promise<T | null>;
+  /** Whether the file had such a version at or after that time. An earlier one proves nothing: sending it may have been a rollback. */
+  hadSince(time: number, matches: (content: T) => boolean): Promise<boolean>;
+  /** Whether a later commit has changed this aspect of the file. The file's first commit is no change. */
+  changedSince(time: number, aspectOf: (content: T) => string): Promise<boolean>;
+}
+
+/** Reading a version takes a process. */
+const MAX_VERSIONS = 100;
+/** A commit's date has whole seconds. */
+const DATE_PRECISION_MS = 1_000;
+
+export function historyOf<T>(path: string, parse: (bytes: Buffer) => T | null, caller: Caller): FileHistory<T> {
+  const real = realPathOf(path);
+  const root = repositoryOf(real);
+  if (root === null) return { at: async () => null, hadSince: async () => false, changedSince: async () => false };
+  const name = relative(root, real).split(sep).join('/');
+  const at = onceForEach(async (commit) => {
+    const args = ['cat-file', '--filters', '--end-of-options', `${commit}:${name}`];
+    const { code, stdout } = await runGit(root, args, caller);
+    return code === 0 ? parse(stdout) : null;
+  });
+  const commitsOf = onceForEach(async (tip) => {
+    const args = ['rev-list', `--max-count=${MAX_VERSIONS}`, '--timestamp', '--parents', tip, '--', name];
+    return ((await gitLines(root, ['--literal-pathspecs', ...args], caller)) ?? []).map((line) => {
+      const [seconds, hash = '', ...parents] = line.split(' ');
+      return { hash, parents, date: Number(seconds) * 1_000 };
+    });
+  });
+  return {
+    at,
+    async hadSince(time, matches) {
+      for (const { hash, date } of await commitsOf('HEAD')) {
+        const content = await at(hash);
+        if (content !== null && matches(content)) return true;
+        if (date < time - DATE_PRECISION_MS) break;
+      }
+      return false;
+    },
+    async changedSince(time, aspectOf) {
+      for (const { hash, parents, date } of await commitsOf('HEAD')) {
+        if (date <= time) break;
+        const content = await at(hash);
+        const before = (await Promise.all(parents.map(at))).flatMap((one) => (one === null ? [] : aspectOf(one)));
+        if (content !== null && before.length > 0 && !before.includes(aspectOf(content))) return true;
+      }
+      return false;
+    },
+  };
+}
+
+export const specHistoryOf = ({ file, document }: LocatedSpec, caller: Caller): FileHistory<Parts> =>
+  historyOf(file.path, (bytes) => partsIn(decodeText(bytes), document.name ?? ''), caller);
+
+/** Returns whether HEAD contains a commit. */
+export const ancestryOf = (directory: string, caller: Caller) =>
+  onceForEach(async (commit) => {
+    const args = ['merge-base', '--is-ancestor', '--end-of-options', commit, 'HEAD'];
+    return (await gitLines(directory, args, caller)) !== null;
+  });
+
+function onceForEach<T>(read: (key: string) => Promise<T>): (key: string) => Promise<T> {
+  const results = new Map<string, Promise<T>>();
+  return (key) => {
+    const result = results.get(key) ?? read(key);
+    results.set(key, result);
+    return result;
+  };
+}

@@ -1,0 +1,126 @@
+import type { Caller } from '../../../base/caller.ts';
+import type { Paths } from '../../../model/paths.ts';
+import type { LocatedSpec } from '../../spec-files.ts';
+import { projectPath } from '../cluster-files.ts';
+import { digestOf, readLastPush } from '../last-push.ts';
+import { specDigestOf, specOriginOf } from '../spec-origin.ts';
+import { ancestryOf, specHistoryOf } from './history.ts';
+import { readLastMerge } from './last-merge.ts';
+import { originsIn, type PartOrigin, type PushedLayer } from './origins.ts';
+import { ownershipOf, type Relation, type ReleaseHeads } from './ownership.ts';
+import { ABSENT, choicesOf, entryPart, type Parts, partsOf, stackOf, versionOf } from './spec-parts.ts';
+
+/** Decides whether the local version of a part may replace the controller's. It fetches nothing. */
+
+export interface TwoSpecs {
+  readonly local: LocatedSpec;
+  /** The spec in `pushed`. Both are valid. */
+  readonly remote: LocatedSpec;
+  readonly pushed: PushedLayer;
+}
+
+export interface Judgment {
+  readonly part: string;
+  /**
+   * `foreign`: the file lacks another repository's entry. `trimmed`: the same, but it once had it. `new`: the controller
+   * lacks the part, and the file has a version that is not outdated.
+   */
+  readonly verdict: 'foreign' | 'trimmed' | 'newer' | 'outdated' | 'new' | 'conflict';
+  readonly origin: PartOrigin;
+  readonly sender: Relation;
+}
+
+interface Rules {
+  /** Compare an entry without `released` and its results. */
+  readonly ignoresResults: boolean;
+  /** An earlier version that git has restored replaces what this directory sent. A push means that, and a release does not. */
+  readonly undoesOwn: boolean;
+}
+
+export async function createJudge(
+  { local, remote, pushed }: TwoSpecs,
+  releases: ReleaseHeads,
+  paths: Paths,
+  caller: Caller,
+) {
+  const cluster = local.document.name ?? '';
+  const originOf = originsIn(pushed, remote);
+  const history = specHistoryOf(local, caller);
+  // The file may have been renamed since it was sent.
+  const sentHistory = remote.file.path === local.file.path ? history : specHistoryOf(remote, caller);
+  const isAncestor = ancestryOf(paths.specs, caller);
+  const { ownerOf, senderOf } = await ownershipOf(releases, isAncestor, paths.specs, caller);
+  // A runner may keep its state directory between the jobs of all branches.
+  const isPipeline = caller.env.SKEP_PIPELINE === 'true';
+  const lastMerge = isPipeline ? null : await readLastMerge(cluster, paths);
+  const lastPush = isPipeline ? null : await readLastPush(cluster, paths, pushed.files);
+  const specFile = projectPath(paths.specs, remote.file.path);
+  const hasSentFile = lastPush?.own[specFile] === digestOf(pushed.files[specFile] ?? '');
+  const { spec } = local.document;
+  const isEarlierFile = spec !== null && specOriginOf(pushed).earlier.includes(specDigestOf(spec));
+
+  /** skep 0.11 recorded no parts, but it released only with a spec that the controller then had, or had had before. */
+  async function wasReleased(matches: (parts: Parts) => boolean): Promise<boolean> {
+    for (const [stack, { commit, releasedAt }] of releases) {
+      const origin = originOf(entryPart(stack));
+      if (!commit || origin.releasedAt === releasedAt || (await ownerOf(entryPart(stack), origin)) !== 'own') continue;
+      const parts = await history.at(commit.commit);
+      if (parts && matches(parts)) return true;
+    }
+    return false;
+  }
+
+  async function isInHistory({ commit, at }: PartOrigin, matches: (parts: Parts) => boolean): Promise<boolean> {
+    for (const candidate of [commit, pushed.commit]) {
+      if (!candidate || !(await isAncestor(candidate))) continue;
+      const parts = (await history.at(candidate)) ?? (await sentHistory.at(candidate));
+      if (parts && matches(parts)) return true;
+    }
+    return history.hadSince(at, matches);
+  }
+
+  async function verdictOf(
+    { part, origin, sender }: Omit<Judgment, 'verdict'>,
+    { ignoresResults, undoesOwn }: Rules,
+  ): Promise<Judgment['verdict']> {
+    const compared = (version: string): string => (ignoresResults ? choicesOf(version) : version);
+    const versionIn = (parts: Parts): string => compared(versionOf(parts, part));
+    const [mine, theirs] = [versionIn(partsOf(local)), compared(origin.version)];
+    const last = lastMerge?.agreed[part];
+    const agreed = last && compared(last.version);
+
+    async function isEdited(): Promise<boolean> {
+      if (agreed === mine) return false;
+      const committed = await history.at('HEAD');
+      if (!committed) return agreed !== undefined;
+      return versionIn(committed) !== mine || history.changedSince(origin.at, versionIn);
+    }
+
+    if (mine === ABSENT && stackOf(part) !== null && (await ownerOf(part, origin)) === 'other')
+      return (await history.hadSince(0, (parts) => parts.has(part))) ? 'trimmed' : 'foreign';
+    if (await isInHistory(origin, (parts) => versionIn(parts) === theirs)) return 'newer';
+    const isAgreed = last !== undefined && agreed === theirs && last.at >= origin.at;
+    if (undoesOwn && sender !== 'other' && (hasSentFile || (isAgreed && last.isSent))) return 'newer';
+    const isEarlier =
+      mine === ABSENT ||
+      isEarlierFile ||
+      origin.earlier.some((version) => compared(version) === mine) ||
+      (await wasReleased((parts) => versionIn(parts) === mine));
+    if (isEarlier && !(await isEdited())) return 'outdated';
+    if (isAgreed || hasSentFile) return 'newer';
+    return theirs === ABSENT ? 'new' : 'conflict';
+  }
+
+  return {
+    async judge(part: string, rules: Rules): Promise<Judgment> {
+      const origin = originOf(part);
+      const facts = { part, origin, sender: await senderOf(part, origin) };
+      return { ...facts, verdict: await verdictOf(facts, rules) };
+    },
+    /** Whether another repository has an entry in the controller's spec. */
+    async isShared(): Promise<boolean> {
+      for (const part of partsOf(remote).keys()) if ((await ownerOf(part, originOf(part))) === 'other') return true;
+      return false;
+    },
+  };
+}

@@ -1,0 +1,134 @@
+import { basename } from 'node:path';
+import type { Caller } from '../../../base/caller.ts';
+import type { Paths } from '../../../model/paths.ts';
+import { isReleased } from '../../../model/stack-source.ts';
+import { realPathOf, repositoryOf } from '../../ask-git.ts';
+import { searchHistory } from '../../git-history.ts';
+import type { LocatedSpec } from '../../spec-files.ts';
+import { entryIn } from '../releases.ts';
+import { createJudge, type Judgment, type TwoSpecs } from './judge-part.ts';
+import { isSecondStack, type ReleaseHeads, releaseHeadsIn } from './ownership.ts';
+import { ABSENT, choicesOf, differingParts, entryPart, mergeParts, partsOf, stackOf, versionOf } from './spec-parts.ts';
+
+/** Which parts of the local spec a push or a release sends. The controller keeps the others. */
+
+/** `skip`: a local edit that this command does not send. */
+type Outcome = 'send' | 'keep' | 'skip' | 'refuse';
+
+export interface Decision extends Judgment {
+  readonly outcome: Outcome;
+  /** False for a part that the command would not have sent even if it were newer. */
+  readonly isInScope: boolean;
+}
+
+export interface SpecMerge extends TwoSpecs {
+  readonly decisions: readonly Decision[];
+  /** The parts that differ, and for which `merged` has the controller's version. */
+  readonly kept: readonly string[];
+  /** The local spec itself if nothing is kept. It may be invalid. */
+  readonly merged: LocatedSpec;
+  /** By part: the local version, if it is outdated. What skep 0.11 has sent is recorded this way. */
+  readonly earlier: Readonly<Record<string, string>>;
+  /** The clone is shallow, and the history that a verdict needed could not be fetched. */
+  readonly isIncomplete: boolean;
+}
+
+type Judge = Awaited<ReturnType<typeof createJudge>>;
+
+const OUTCOMES: Readonly<Record<Judgment['verdict'], Outcome>> = {
+  foreign: 'keep',
+  trimmed: 'keep',
+  outdated: 'keep',
+  newer: 'send',
+  new: 'send',
+  conflict: 'refuse',
+};
+
+export const partsWith = ({ decisions }: Pick<SpecMerge, 'decisions'>, ...outcomes: readonly Outcome[]) =>
+  decisions.flatMap(({ part, outcome }) => (outcomes.includes(outcome) ? part : []));
+
+/** @param needed the parts that the command works with, and that must not be outdated */
+export function mergeForPush(specs: TwoSpecs, needed: readonly string[], paths: Paths, caller: Caller) {
+  return merge(specs, paths, caller, async (part, { judge, isShared }, releases) => {
+    const judgment = await judge(part, { ignoresResults: false, undoesOwn: true });
+    const { verdict, sender } = judgment;
+    if (verdict !== 'outdated') return { ...judgment, isInScope: true, outcome: OUTCOMES[verdict] };
+    const stack = stackOf(part) ?? '';
+    const project = releases.get(stack)?.origin;
+    const name = project?.name ?? basename(repositoryOf(realPathOf(paths.specs)) ?? '');
+    const isSecond = project !== undefined && isSecondStack(stack, { ...project, name }, releases);
+    // A clone that is behind its own repository must not exit with 0.
+    const isBehind = !isSecond && (sender === 'own' || (sender === 'unknown' && !(await isShared())));
+    return { ...judgment, isInScope: true, outcome: isBehind || needed.includes(part) ? 'refuse' : 'keep' };
+  });
+}
+
+export interface ReleaseScope {
+  readonly stack: string;
+  /** A second stack is released from another branch than the default one. */
+  readonly isOnlyEntry: boolean;
+  /** A second stack is released with `--replace`. */
+  readonly replacesEntry: boolean;
+  /** The entry names images from `skep set-image`, which count as an edit. */
+  readonly hasImages: boolean;
+}
+
+/** Whether a release may send a part. It changes the entry of no other released stack, except to remove it. */
+export function isInReleaseScope(part: string, { local, remote }: TwoSpecs, scope: ReleaseScope): boolean {
+  const stack = stackOf(part) ?? '';
+  const entry = entryIn(local, stack);
+  if (stack === scope.stack) return true;
+  return !scope.isOnlyEntry && !(entry && isReleased(entryIn(remote, stack) ?? entry));
+}
+
+export function mergeForRelease(specs: TwoSpecs, scope: ReleaseScope, paths: Paths, caller: Caller) {
+  const { local, remote } = specs;
+  return merge(specs, paths, caller, async (part, { judge }) => {
+    const isOwn = part === entryPart(scope.stack);
+    const [mine, theirs] = [versionOf(partsOf(local), part), versionOf(partsOf(remote), part)];
+    // The run that created the entry need not have committed it.
+    if (isOwn && mine === ABSENT) return 'remote';
+    const ignoresResults = isOwn || isReleased(entryIn(remote, stackOf(part) ?? ''));
+    if (ignoresResults && choicesOf(mine) === choicesOf(theirs)) {
+      const images = isOwn && scope.hasImages && (await judge(part, { ignoresResults: false, undoesOwn: true }));
+      if (images) return { ...images, isInScope: true, outcome: images.verdict === 'newer' ? 'send' : 'keep' };
+      return isOwn && isReleased(entryIn(local, scope.stack)) ? 'local' : 'remote';
+    }
+    const judgment = await judge(part, { ignoresResults, undoesOwn: false });
+    const outcome = OUTCOMES[judgment.verdict];
+    if (!isInReleaseScope(part, specs, scope))
+      return { ...judgment, isInScope: false, outcome: outcome === 'keep' ? 'keep' : 'skip' };
+    // A second stack's entry belongs to the code of its branch. An uncommitted one could not be restored.
+    const wins = isOwn && (theirs === ABSENT || (scope.replacesEntry && judgment.origin.commit !== null));
+    return { ...judgment, isInScope: true, ...(wins ? { verdict: 'newer', outcome: 'send' } : { outcome }) };
+  });
+}
+
+/** `local` and `remote` select a version without a judgment, where the difference is nobody's edit. */
+type Decide = (part: string, judge: Judge, releases: ReleaseHeads) => Promise<Decision | 'local' | 'remote'>;
+
+async function merge(specs: TwoSpecs, paths: Paths, caller: Caller, decide: Decide): Promise<SpecMerge> {
+  const { local, remote, pushed } = specs;
+  const differing = differingParts(local, remote);
+  const results = new Map<string, Awaited<ReturnType<Decide>>>();
+  const decided = () => [...results.values()].filter((result) => typeof result === 'object');
+  async function decideAll(): Promise<true | null> {
+    if (differing.length === 0) return true;
+    const releases = releaseHeadsIn(pushed.files, remote);
+    const judge = await createJudge(specs, releases, paths, caller);
+    for (const part of differing) results.set(part, await decide(part, judge, releases));
+    return decided().some(needsHistory) ? null : true;
+  }
+  const { isIncomplete } = await searchHistory(paths.specs, decideAll, caller);
+  const decisions = decided();
+  const staying = partsWith({ decisions }, 'keep', 'skip');
+  const kept = differing.filter((part) => results.get(part) === 'remote' || staying.includes(part));
+  const earlier = decisions.flatMap(({ part, verdict }) =>
+    verdict === 'outdated' && partsOf(local).has(part) ? [[part, versionOf(partsOf(local), part)] as const] : [],
+  );
+  const merged = mergeParts(local, remote, kept);
+  return { ...specs, decisions, kept, merged, earlier: Object.fromEntries(earlier), isIncomplete };
+}
+
+const needsHistory = ({ isInScope, verdict }: Decision): boolean =>
+  isInScope && (verdict === 'outdated' || verdict === 'conflict' || verdict === 'new');
