@@ -8,7 +8,7 @@ export type FileEntry =
   | { readonly kind: 'directory'; readonly names: readonly string[] }
   | { readonly kind: 'missing' }
   /** `reason` completes a sentence that starts with the path. */
-  | { readonly kind: 'refused'; readonly reason: string; readonly isTooLarge?: true };
+  | { readonly kind: 'refused'; readonly reason: string; readonly isOutsideProject?: true; readonly isTooLarge?: true };
 
 /** @param path absolute */
 export type ReadEntry = (path: string) => FileEntry;

@@ -1,4 +1,4 @@
-import { relative } from 'node:path';
+import { basename, relative } from 'node:path';
 import { decodeText, isText } from '../../base/text-file.ts';
 import { type ComposeDialect, EnvFileError, readEnvFile } from '../env-file.ts';
 import { isSopsEncrypted } from '../sops.ts';
@@ -83,7 +83,10 @@ export function createReader({ directory, read, decrypted }: ReaderOptions, star
     const bytes = found.kind === 'file' ? found.bytes : null;
     const isSensitive = ['env', 'secret'].includes(files.get(path)?.role ?? '');
     if (!isSensitive) files.set(path, { role, bytes });
-    if (found.kind !== 'file')
+    // That reason has its own advice, and a path from the project's copy would not lead to the file.
+    if (found.kind === 'refused' && found.isOutsideProject)
+      errors.add(`${location && `${location}: `}${basename(path)} ${found.reason}`);
+    else if (found.kind !== 'file')
       errors.add(`${location && `${location}: `}${show(path)} ${whyNoFile(found)}: ${adviceFor(found, role)}`);
     return bytes;
   }

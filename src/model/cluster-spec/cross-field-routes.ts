@@ -23,7 +23,9 @@ export function validateRoutes(root: Located, provider: ProviderKind, reportAt: 
       );
     for (const { path, text } of textsAt(root, [...route, 'host'])) {
       const first = firstPaths.get(text);
-      if (first) reportAt(path, `duplicate ${JSON.stringify(text)} (first used at ${pathText(first)})`);
+      const stack = first && nodeAt(root, [...first.slice(0, 3), 'name'])?.value;
+      if (first)
+        reportAt(path, `duplicate ${JSON.stringify(text)} (first used at ${pathText(first)}, by stack ${stack})`);
       else firstPaths.set(text, path);
     }
   }

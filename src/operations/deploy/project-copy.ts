@@ -75,7 +75,11 @@ export function entriesAfterCopy(
     if (!isWithin(copy, path) && listed.includes(path)) return readSpecs(path);
     const entry = isWithin(copy, path) ? readProject(join(project, relative(copy, path))) : null;
     if (entry === null)
-      return { kind: 'refused', reason: 'is outside of the project directory: deploy a parent directory, with --file' };
+      return {
+        kind: 'refused',
+        reason: 'is outside of the project directory: deploy a parent directory, with --file',
+        isOutsideProject: true,
+      };
     const inCopy = entry.kind === 'directory' ? readSpecs(path) : null;
     if (entry.kind === 'directory' && inCopy?.kind === 'directory') {
       const more = inCopy.names.filter(

@@ -51,6 +51,17 @@ function assertValidRoute(route: Routes[number], text: string): void {
   throw badInput(`--route ${text}: the ${field} must be ${expected}. Nothing was written.`);
 }
 
+/** The spec's validation would point at a line that was never written. */
+export function assertDomainsFree(stack: string, routes: Routes, { spec }: ClusterSpec): void {
+  for (const { host } of routes) {
+    const other = spec.stacks?.find((one) => one.name !== stack && one.routes?.some((route) => route.host === host));
+    if (other)
+      throw badInput(
+        `--route ${host}: stack ${other.name} already has this domain. To move it, first deploy that stack with --remove-route ${host}. Nothing was written.`,
+      );
+  }
+}
+
 /** skep never names an account by itself, because that accepts the authority's terms. */
 export function withAcmeAccount(text: string, { metadata, spec }: ClusterSpec, routes: Routes, email?: string): string {
   if (email !== undefined)

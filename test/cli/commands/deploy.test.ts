@@ -144,6 +144,7 @@ describe('skep deploy', () => {
     await symlink(join(harness.dir, 'other.env'), join(harness.dir, 'My.Shop/conf/link'));
     expect([await deploy('--yes'), isUntouched()]).toEqual([2, true]);
     expect(output().match(/is outside of/g)).toHaveLength(2);
+    expect(output()).toMatch(/: other\.env is outside of .* with --file$/m);
   });
 
   it('reports a bind outside the project as that, together with data directories and other errors', async () => {

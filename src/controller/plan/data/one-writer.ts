@@ -81,10 +81,12 @@ function secondService(next: DataUser, source: string, change: DataChange): Data
   const rival = others.find((other) => !servers.includes(other) && isRival(other, next, source, change))?.user;
   if (!rival) return null;
   const data = describeData(source, change);
+  // The other stack may be production, and this one its staging copy.
+  const ownCopy = rival.stack === next.stack ? '' : `give ${next.name} its own volume or directory. Otherwise, `;
   return {
     subject: `writers ${[next.name, rival.name].sort()} ${data}`,
     problem: `its files would start ${next.name} next to ${rival.name}, which also writes ${data}`,
-    advice: `if only one may write it, ${change.observed.rollback && rival.stack === next.stack ? `roll back ${rival.name} too` : `remove ${rival.name} first`}`,
+    advice: `${ownCopy}if only one may write it, ${change.observed.rollback && rival.stack === next.stack ? `roll back ${rival.name} too` : `remove ${rival.name} first`}`,
   };
 }
 

@@ -179,7 +179,11 @@ describe('a copy of a stack', () => {
   it('is held if its service would write the same network volume', async () => {
     const files = { services: { vault: app('data') }, volumes: { data: { name: 'vault', ...nfs() } } };
     const cluster = await aDataCluster({ shop: files });
-    expect(await cluster.commit({ staging: files, shop: files }, 4)).toMatchObject(held('next to shop_vault'));
+    const stack = await cluster.commit({ staging: files, shop: files }, 4);
+    expect(stack).toMatchObject(held('next to shop_vault'));
+    expect(stack?.dataHold?.advice).toEqual([expect.stringMatching(/^give staging_vault its own volume/)]);
+    const separate = { ...files, volumes: { data: {} } };
+    expect(await cluster.commit({ staging: separate, shop: files })).toMatchObject(HEALTHY);
   });
 });
 
