@@ -34,6 +34,8 @@ export async function deploy(
           store,
           operator,
           redactor,
+          timeoutMs,
+          random: cli.random,
           onBuilding: () => void loadReports().catch(() => {}), // reported by the next call
           async showPlan(plan, preview) {
             const [{ describePlan }] = await loadReports();

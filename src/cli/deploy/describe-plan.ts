@@ -46,6 +46,7 @@ export function describePlan(
       plan.builds.targets.flatMap(({ pushTo }) => pushTo ?? []),
     ),
     ...section(`Files in ${show(plan.release ? project.source : project.home)}:`, describeFiles(plan, preview)),
+    ...section('External networks to create:', plan.inspection?.missingNetworks ?? []),
     ...section('Health checks:', [...(plan.inspection?.healthChecks ?? []), ...plan.probeNotes]),
     ...section('Releases:', describeGaps(plan, preview, isTerminal)),
     ...section('On a swarm:', project.existing ? [] : swarmNotes(plan)),

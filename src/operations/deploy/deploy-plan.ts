@@ -84,7 +84,11 @@ export interface DeployDraft {
   /** From `checkDefaultEnv`, for the plan and the result. */
   readonly defaultEnvWarning?: string | undefined;
   /** What `inspectProject` has found, as lines for the plan. */
-  readonly inspection?: { readonly warnings: readonly string[]; readonly healthChecks: readonly string[] };
+  readonly inspection?: {
+    readonly warnings: readonly string[];
+    readonly missingNetworks: readonly string[];
+    readonly healthChecks: readonly string[];
+  };
   /** The health checks of the images that `inspectProject` has read. */
   readonly imageTimings?: ReadonlyMap<string, CheckTiming>;
   decrypt(path: string): Promise<Buffer>;

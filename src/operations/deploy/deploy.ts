@@ -1,4 +1,5 @@
 import { CliError } from '../../base/exit.ts';
+import type { Random } from '../../base/random.ts';
 import { buildIn } from '../../compose/built-images.ts';
 import { canonicalJson } from '../../model/hash.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -29,6 +30,9 @@ export interface DeploySession {
   readonly store: ReleaseStore;
   readonly operator: Operator;
   readonly redactor: Redactor;
+  /** How long a run that loses races keeps trying to publish. */
+  readonly timeoutMs: number;
+  readonly random: Random;
   /** Called while the command only waits for a build. */
   onBuilding(): void;
   showPlan(plan: DeployPlan, preview: StackPreview | null): Promise<void>;
@@ -42,17 +46,20 @@ export interface PreparedDeployment {
   readonly published: StackSource | null;
 }
 
-/** Each lost race means that another run has published, so this many are not lost by chance. */
-const MAX_ATTEMPTS = 5;
+/** A run that has lost this many races for its own stack is probably outdated. Those for other stacks do not count. */
+const MAX_OWN_RACES = 5;
+/** The random pause after each further lost race grows by this much, so that simultaneous pipelines spread out. */
+const RETRY_STEP_MS = 1_000;
 
 /** Loading modules takes most of the time before a build, so these load while it runs. */
 async function loadLaterSteps() {
-  const [{ inspectProject }, { readVolumesEarly }, { previewStack }] = await Promise.all([
+  const [{ createExternalNetworks }, { inspectProject }, { readVolumesEarly }, { previewStack }] = await Promise.all([
+    import('./inspect/external-networks.ts'),
     import('./inspect/inspect-project.ts'),
     import('./inspect/record-volumes.ts'),
     import('./preview.ts'),
   ]);
-  return { inspectProject, readVolumesEarly, previewStack };
+  return { createExternalNetworks, inspectProject, readVolumesEarly, previewStack };
 }
 
 export async function runDeployment(
@@ -76,11 +83,12 @@ export async function runDeployment(
       .then(({ readVolumesEarly }) => readVolumesEarly(first, context))
       .catch(() => undefined);
   });
-  const { inspectProject, previewStack } = await loadLaterSteps();
+  const { createExternalNetworks, inspectProject, previewStack } = await loadLaterSteps();
   const answers = new Map<string, Promise<string | null>>();
   let draft = built;
   let confirmed = '';
-  for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
+  let deadline: number | undefined;
+  for (let races = 0, ownRaces = 0; ownRaces < MAX_OWN_RACES; races++) {
     const inspection = withRememberedAnswers(context, answers);
     const proposal = await planDeployment(await inspectProject(draft, images, inspection, await volumes), context);
     const preview = await previewStack(proposal, context);
@@ -90,6 +98,7 @@ export async function runDeployment(
       await confirmPlan(proposal, preview, yes, context);
       confirmed = effectsOf(proposal, preview);
     }
+    await createExternalNetworks(proposal, context);
     await sendImages(images, proposal, context);
     const plan = await withRendering(await pushImages(images, proposal, context), proposal, context);
     if (!plan.release) {
@@ -103,8 +112,12 @@ export async function runDeployment(
     }
     const result = await publishRelease(plan, plan.release, store, context);
     if (result) return { plan: { ...plan, spec: result.spec }, preview, published: result.source };
+    deadline ??= context.clock.monotonic() + session.timeoutMs;
+    if (races > 0 && context.clock.monotonic() >= deadline) break;
     context.warn('Another run has changed the files of the controller first. Checking this release again.');
+    if (races > 0) await context.clock.sleep(session.random.next() * races * RETRY_STEP_MS, context.signal);
     draft = withImages(await read(first.request), built, images);
+    if (draft.release?.current?.releasedAt !== current?.releasedAt) ownRaces += 1;
     await guardRelease(draft, context);
   }
   throw new CliError('Other runs keep changing the files of the controller. Nothing was released: try again.');

@@ -8,6 +8,7 @@ import { loadDecryptedProject } from '../../compose/read-project.ts';
 import { renderProject } from '../../compose/render-project.ts';
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
+import type { StackFile } from '../../compose/stack-file.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { entryWithRelease, releaseFilesIn, type StackSource } from '../../model/stack-source.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
@@ -18,6 +19,10 @@ import { apparentValuesIn } from './release/env-edit.ts';
 export interface PreviousStack {
   readonly source: StackSource;
   readonly project: Project;
+  /** Its translation, which takes no docker client. */
+  readonly file: StackFile;
+  /** False if the translation has errors, or lacks encrypted values. */
+  readonly isComplete: boolean;
   readonly files: ReadonlyMap<string, UsedFile>;
   readonly privateFiles: readonly string[];
   /** The secrets that the release only carries. */
@@ -51,7 +56,7 @@ export async function loadPreviousStack(
       return Buffer.alloc(0);
     }),
   );
-  const used = translate(stack).files;
+  const { files: used, file, errors } = translate(stack);
   async function render(): Promise<RenderedStack | null> {
     if (!isDecrypted) return null;
     const access = { directory: home, read, run: runProgram, decrypt, translate };
@@ -64,6 +69,8 @@ export async function loadPreviousStack(
   return {
     source,
     project,
+    file,
+    isComplete: isDecrypted && errors.size === 0,
     files: new Map([...contents].map(([path, bytes]) => [path, { role: roleOf(path, bytes), bytes }])),
     privateFiles: (source.entry.privateFiles ?? []).map((path) => resolve(directory, path)),
     unread: [...contents.keys()].filter((path) => !used.has(path)),

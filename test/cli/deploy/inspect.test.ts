@@ -298,15 +298,28 @@ describe('the plan', () => {
     expect(await covered()).toBeNull();
   });
 
-  it('names an external network that is missing or belongs to one node', async () => {
+  it('creates a missing external network once the plan is confirmed, and names one that belongs to one node', async () => {
     const web = { image: 'web', networks: ['edge'] };
-    const { run, networks } = await aBuiltProject({ web }, { networks: { edge: { external: true, name: 'proxy' } } });
+    const { run, networks, created } = await aBuiltProject(
+      { web },
+      { networks: { edge: { external: true, name: 'proxy' } } },
+    );
     const create = 'skep docker prod -- network create --driver overlay --attachable proxy';
-    expect(await run('--yes')).toMatch(new RegExp(`external network proxy does not exist.*${create}`));
+    expect([await run(), created]).toEqual([expect.stringMatching(/networks to create:\s+proxy/), []]);
+    await run('--yes');
+    expect(created).toEqual([{ Name: 'proxy', Driver: 'overlay', Attachable: true, CheckDuplicate: true }]);
+    expect(await run('--yes')).toContain('The files are written');
     networks.set('proxy', { Scope: 'local', Driver: 'bridge' });
     expect(await run('--yes')).toMatch(new RegExp(`is a bridge network of m1.*docker network rm proxy.*${create}`));
     networks.set('proxy', { Scope: 'swarm', Driver: 'overlay' });
     expect(await run('--yes')).not.toContain('external network');
+    expect(created).toHaveLength(2);
+  });
+
+  it("does not create an external network that is another stack's own", async () => {
+    const networks = { default: { external: true, name: 'db_default' } };
+    const { run, created } = await aBuiltProject({ web: { image: 'web' } }, { networks });
+    expect([await run('--yes'), created]).toEqual([expect.stringContaining('Deploy the stack db first'), []]);
   });
 
   it("prints the constraint that keeps Traefik's Docker provider with its services", async () => {

@@ -2,6 +2,7 @@ import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { delimiter, join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { expect, onTestFinished } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { END_OF_TAR, tarEntry, tarOf } from '../../../src/docker/tar.ts';
@@ -40,12 +41,19 @@ export async function aBuiltProject(services: object, rest: object = {}) {
   /** Image → its `VOLUME` paths, for the images that are not built. */
   const pulled = new Map<string, readonly string[]>();
   const networks = new Map<string, { readonly Scope: string; readonly Driver: string }>();
+  /** The requests to create a network. All but the first lose a race. */
+  const created: unknown[] = [];
   const server = createServer((request, response) => {
     const path = decodeURIComponent(new URL(request.url ?? '', 'http://engine').pathname);
     const send = (body: unknown, status = 200) =>
       void response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
     const network = /\/networks\/(.+)/.exec(path)?.[1];
     const volumes = pulled.get(/\/images\/(.+)\/json/.exec(path)?.[1] ?? '') ?? [];
+    if (network === 'create')
+      return void json(request).then((body) => {
+        created.push(body);
+        send({ message: 'already exists' }, created.length > 1 ? 409 : 201);
+      });
     if (network) return networks.has(network) ? send(networks.get(network)) : send({ message: 'not found' }, 404);
     if (/\/(containers|images)\/json$/.test(path)) return send([]);
     send({
@@ -99,6 +107,7 @@ export async function aBuiltProject(services: object, rest: object = {}) {
     ...project,
     pulled,
     networks,
+    created,
     build,
     run,
     edit: (all: object) => project.put('My.Shop', { 'compose.yaml': composeOf(all) }),

@@ -1,4 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of Compose files
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -13,12 +14,15 @@ import { expand } from '../../../src/model/desired.ts';
 import { type FileSet, filesOf } from '../../../src/model/installed/file-set.ts';
 import { stackSourceSchema } from '../../../src/model/stack-source.ts';
 import type { DeployRequest } from '../../../src/operations/deploy/deploy-plan.ts';
+import { collectPlans } from '../../../src/operations/preview/collect.ts';
 import { decodeFile, encodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
 import { type FileDestination, objectDestination } from '../../../src/spec-files/delivery/destination.ts';
+import { expectedSpecOf } from '../../../src/spec-files/delivery/parts/expected-spec.ts';
 import { pushFiles } from '../../../src/spec-files/delivery/push.ts';
 import { fileSetReleaseStore } from '../../../src/spec-files/delivery/release-store.ts';
 import { findClusterSpec } from '../../../src/spec-files/find-spec.ts';
 import { checkSpec } from '../../../src/spec-files/save-spec.ts';
+import type { LocatedSpec } from '../../../src/spec-files/spec-files.ts';
 import { SOURCE } from '../../support/planner/builders.ts';
 import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
 import { createCliHarness, createOutput } from './cli-context.ts';
@@ -52,7 +56,9 @@ export interface RunOptions extends Partial<DeployRequest> {
   readonly timeoutMs?: number;
   /** Runs while a question is open. */
   readonly beforeAnswer?: () => Promise<unknown>;
-  /** Runs once, just before the publication. */
+  /** How many attempts to publish `beforePublish` precedes. Default: 1. */
+  readonly races?: number;
+  /** Runs just before the publication. */
   readonly beforePublish?: () => Promise<unknown>;
 }
 
@@ -135,6 +141,21 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
       deploy: (options: RunOptions = {}) => runDeploy(directory, user, options),
       /** As `skep secrets` does. */
       secrets: (request: Partial<SecretsRequest> = {}) => runSecretsIn(directory, request),
+      /** As `skep plan` does. */
+      async plan() {
+        const provider = async () => ({ ...sim.provider, close: async () => {} });
+        const context = {
+          ...harness.context,
+          cwd: directory,
+          env: { PATH: process.env.PATH },
+          clock: sim.clock,
+          provider,
+        };
+        const paths = pathsOf({ status: join(root, 'status') }, context);
+        const controller = await fileSetReleaseStore({ cluster: 'demo', destination, paths }, context).read();
+        const merge = (located: LocatedSpec) => expectedSpecOf(located, controller, 'push', paths, context);
+        return (await collectPlans({ files: ['demo'], observed: null, merge }, paths, context)).plans;
+      },
       /** As `skep push` does. */
       async push(force = false): Promise<void> {
         const caller = { ...harness.context, cwd: directory, env: { PATH: process.env.PATH }, clock: sim.clock };
@@ -162,6 +183,7 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
       env,
       beforeAnswer,
       beforePublish,
+      races = 1,
       isTerminal,
       showProgress,
       isInterrupted,
@@ -188,13 +210,11 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
       provider: async () => ({ ...sim.provider, close: async () => {} }),
     };
     const paths = pathsOf({ status: join(root, 'status'), statusCopy: join(directory, 'status') }, context);
-    let pending = beforePublish;
+    let attempts = 0;
     const raced: FileDestination = {
       ...destination,
       async publish(request) {
-        const other = pending;
-        pending = undefined;
-        await other?.();
+        if (attempts++ < races) await beforePublish?.();
         return destination.publish(request);
       },
     };

@@ -5,7 +5,7 @@ import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
 import { askPlainFiles } from './ask-plain-files.ts';
 import { checkTimingsOf, inspectedImagesOf } from './built-image.ts';
-import { checkExternalNetworks } from './check-networks.ts';
+import { checkNetworks } from './check-networks.ts';
 import { checkSourceBinds } from './check-source.ts';
 import { coveredFilesWarnings } from './covered-files.ts';
 import { translateDraft } from './proposed-stack.ts';
@@ -35,11 +35,16 @@ export async function inspectProject(
   const olderController = await controllerOlderThan('0.10', built.request.cluster, built.paths.status);
   const answered = olderController === null ? await askPlainFiles(withVolumes, context) : withVolumes;
   const { draft, notes } = await recordImageChecks(answered, configs, olderController, context);
+  const networks = await checkNetworks(draft, context);
   const warnings = [
     ...sourceWarnings,
     ...(await coveredFilesWarnings(draft, configs, context)),
-    ...(await checkExternalNetworks(draft, context)),
+    ...networks.warnings,
     ...traefikPlacementWarnings(draft),
   ];
-  return { ...draft, inspection: { warnings, healthChecks: notes }, imageTimings: checkTimingsOf(all) };
+  return {
+    ...draft,
+    inspection: { warnings, missingNetworks: networks.missing, healthChecks: notes },
+    imageTimings: checkTimingsOf(all),
+  };
 }
