@@ -100,14 +100,16 @@ export async function createJudge(
       return (await history.hadSince(0, (parts) => parts.has(part))) ? 'trimmed' : 'foreign';
     if (await isInHistory(origin, (parts) => versionIn(parts) === theirs)) return 'newer';
     const isAgreed = last !== undefined && agreed === theirs && last.at >= origin.at;
-    if (undoesOwn && sender !== 'other' && (hasSentFile || (isAgreed && last.isSent))) return 'newer';
+    const isSentHere = hasSentFile || (isAgreed && last.isSent);
+    if (undoesOwn && sender !== 'other' && isSentHere) return 'newer';
     const isEarlier =
       mine === ABSENT ||
       isEarlierFile ||
       origin.earlier.some((version) => compared(version) === mine) ||
       (await wasReleased((parts) => versionIn(parts) === mine));
     if (isEarlier && !(await isEdited())) return 'outdated';
-    if (isAgreed || hasSentFile) return 'newer';
+    // In git, a version that this directory merely had may have been discarded before the edit.
+    if (isSentHere || (isAgreed && !(await history.at('HEAD')))) return 'newer';
     return theirs === ABSENT ? 'new' : 'conflict';
   }
 
