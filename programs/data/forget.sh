@@ -1,6 +1,7 @@
 # Removes snapshots, and the data that only they use.
 #
-# SKEP_SNAPSHOTS  their IDs, separated by spaces
+# SKEP_SNAPSHOTS    their IDs, separated by spaces
+# SKEP_SKIPS_PRUNE  set: their data stays until a later run
 . "${0%/*}/common.sh"
 . "${0%/*}/repository.sh"
 
@@ -16,8 +17,9 @@ if [ -n "$SKEP_SNAPSHOTS" ] && ! forget_snapshots $SKEP_SNAPSHOTS; then
   list_snapshots || exit
   fail 'the repository refused to remove snapshots. If it is append-only, run "restic forget --prune" from a machine that may delete'
 fi
-progress 'pruning the repository'
-restic_write prune >/dev/null
-code=$?
 list_snapshots || exit
-exit $code
+[ -z "${SKEP_SKIPS_PRUNE-}" ] || exit 0
+progress 'pruning the repository'
+# What is deleted must follow from the repository itself.
+leave_shared_cache
+restic_write prune >/dev/null

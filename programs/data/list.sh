@@ -3,7 +3,8 @@
 . "${0%/*}/repository.sh"
 
 if connect; then
-  timeout 300 restic --json --quiet --no-cache --no-lock snapshots --tag "cluster=$SKEP_CLUSTER"
+  RESTIC_PREFIX='timeout 300'
+  run_restic --json --no-lock snapshots --tag "cluster=$SKEP_CLUSTER"
 else
   report hasRepository false
 fi

@@ -1,6 +1,7 @@
 # Access to the restic repository. Source common.sh first.
 #
 # Variables: RESTIC_REPOSITORY and its credentials, SKEP_LEGACY_PASSWORD (optional), SKEP_CLUSTER, SKEP_SWARM, SKEP_SERVICE.
+. "${0%/*}/cache.sh"
 
 # restic's exit codes.
 INCOMPLETE=3 NO_REPOSITORY=10 LOCKED=11 WRONG_PASSWORD=12
@@ -10,8 +11,11 @@ MAX_LOCK_WAIT_SECONDS=2100
 
 # restic retries a rejected key or an unreachable address for 15 minutes, so the first request has a timeout.
 read_config() {
-  timeout "${SKEP_CONNECT_SECONDS:-60}" restic --json --quiet --no-cache --no-lock cat config >/dev/null 2>"$TMPDIR/connect-errors"
+  timeout "${SKEP_CONNECT_SECONDS:-60}" restic --json --quiet --no-cache --no-lock cat config >"$TMPDIR/config" 2>"$TMPDIR/connect-errors"
 }
+
+# id_in FILE FIELD: prints an ID from restic's JSON output.
+id_in() { sed -n 's/.*"'"$2"'": *"\([0-9a-f]*\)".*/\1/p' "$1"; }
 
 # connect: selects the password that opens the repository. Returns 1 if no repository exists, and exits on other errors.
 connect() {
@@ -24,7 +28,10 @@ connect() {
     code=$?
     [ $code != 0 ] || report usedLegacyPassword true
   fi
-  [ $code != 0 ] || return 0
+  if [ $code = 0 ]; then
+    open_cache "$(id_in "$TMPDIR/config" id)"
+    return 0
+  fi
   [ $code != $NO_REPOSITORY ] || return 1
   # restic prints nothing about a server that accepts the connection and never responds.
   echo 'skep-unreachable: 1' >&2
@@ -37,7 +44,8 @@ open_repository() {
   [ -z "${is_open-}" ] || return 0
   if ! connect; then
     [ "${1-}" = create ] || fail 'no restic repository exists at the backup address. Check spec.backups.to'
-    restic --json --quiet --no-cache init >/dev/null || exit
+    restic --json --quiet --no-cache init >"$TMPDIR/config" || exit
+    open_cache "$(id_in "$TMPDIR/config" id)"
   fi
   is_open=1
   watch_repository >/dev/null &
@@ -61,15 +69,28 @@ watch_repository() {
   done
 }
 
+# run_restic ARGS...: runs restic with the cache, and again without it if the cache fails.
+# RESTIC_PREFIX may name a wrapper command, such as "timeout 10".
+run_restic() {
+  local saved
+  if has_cache; then
+    if try_with_cache "$@" || { saved=$(id_in "$TMPDIR/restic-output" snapshot_id) && [ -n "$saved" ] && [ "$restic_code" = 0 ]; }; then
+      cat "$TMPDIR/restic-output"
+      return "$restic_code"
+    fi
+    [ -z "$saved" ] || reject_snapshot "$saved"
+  fi
+  ${RESTIC_PREFIX-} restic --quiet --no-cache "$@"
+}
+
 # restic_write ARGS...: runs a restic command that needs a lock, and waits while another process holds a conflicting one.
 #
 # Each container has a unique host name, so "restic unlock" removes only locks that nobody has refreshed for 30 minutes.
 # restic locks the repository before it reads any input, so repeating the command is safe.
-# RESTIC_PREFIX may name a wrapper command, such as "timeout 10".
 restic_write() {
   local code deadline=$(($(date +%s) + MAX_LOCK_WAIT_SECONDS)) pause=0
   while :; do
-    ${RESTIC_PREFIX-} restic --json --quiet --no-cache "$@"
+    run_restic --json "$@"
     code=$?
     [ $code = $LOCKED ] && [ "$(date +%s)" -lt $deadline ] || return $code
     progress 'waiting for a repository lock that another process holds'
@@ -85,12 +106,14 @@ restic_write() {
 # no longer exists, the command runs without one: restic verifies all that it reads, so at worst the command fails.
 restic_read() {
   local code
+  # The output of a dump is a stream, which can be neither stored nor repeated.
+  [ "$1" != dump ] || local cache=''
   if [ -z "${cannot_lock-}" ]; then
-    restic --quiet --no-cache "$@"
+    run_restic "$@"
     code=$?
     [ $code = $LOCKED ] || return $code
   fi
-  restic --quiet --no-cache --no-lock "$@"
+  run_restic --no-lock "$@"
 }
 
 # A full repository has no room for a lock, which restic would keep trying to write. restic_read then works without one.
@@ -98,7 +121,8 @@ check_locking() { timeout 20 restic --quiet --no-cache cat config >/dev/null 2>&
 
 # Prints the service's snapshots, for DataResult.backups.
 list_snapshots() {
-  restic --json --quiet --no-cache --no-lock snapshots --host "$SKEP_SERVICE" --tag "cluster=$SKEP_CLUSTER"
+  local RESTIC_PREFIX=''
+  run_restic --json --no-lock snapshots --host "$SKEP_SERVICE" --tag "cluster=$SKEP_CLUSTER"
 }
 
 # forget_snapshots ID...: fails unless all are gone. restic 0.18 exits with 0 when the repository refuses a removal.
@@ -140,7 +164,7 @@ create_snapshot() {
     echo $? >"$TMPDIR/code"
   } | (trap '' TERM && exec tee "$TMPDIR/backup-errors") >&2
   code=$(cat "$TMPDIR/code")
-  snapshot_id=$(sed -n 's/.*"snapshot_id":"\([0-9a-f]*\)".*/\1/p' "$TMPDIR/summary")
+  snapshot_id=$(id_in "$TMPDIR/summary" snapshot_id)
   if [ "$code" = $INCOMPLETE ] && only_vanished_files "$TMPDIR/backup-errors"; then code=0; fi
   if [ "$code" = 0 ]; then
     cat "$TMPDIR/summary"

@@ -72,6 +72,10 @@ const serviceSchema = z.object({
   expired: optional(ids),
   /** Why the repository did not remove them. */
   unremoved: optional(z.string()),
+  /** When snapshots were last removed without their data. Any later prune frees that. */
+  forgottenAt: optional(z.number()),
+  /** When an operation of this service last pruned the repository, which all services share. */
+  prunedAt: optional(z.number()),
   /** The newest restorable snapshots, newest first. */
   kept: optional(z.array(z.object({ id: z.string(), at: z.number() })).readonly()),
   /** What the last backup reported besides its snapshot. See `DataResult`. */

@@ -59,8 +59,8 @@ export type DataAction =
   /** Ends a move: moves the contents of the volumes to replaced data under `mark`. No container may use them. */
   | { readonly kind: 'aside'; readonly sources: readonly string[]; readonly mark: string }
   | CopyAction
-  /** Removes snapshots, and the data that only they reference. */
-  | { readonly kind: 'forget'; readonly backups: readonly string[] };
+  /** Removes snapshots, and the data that only they reference. With `skipsPrune`, that data stays until a later prune. */
+  | { readonly kind: 'forget'; readonly backups: readonly string[]; readonly skipsPrune?: true };
 
 /**
  * Restores a snapshot into staging space on this node, next to the live data, which it never changes. A dump is loaded
@@ -162,6 +162,7 @@ export function describeWork({ service, act }: DataWork): string {
         ? `check whether ${service} can be upgraded`
         : `run a restore test on the latest backup of ${service}`;
     case 'forget':
+      if (act.backups.length === 0) return 'prune the backup repository';
       return `remove ${act.backups.length} old backup${act.backups.length === 1 ? '' : 's'} of ${service}`;
   }
 }

@@ -62,7 +62,7 @@ export const actionSchema = z.discriminatedUnion('kind', [
     z.object({ kind: z.literal('undo'), way: database, before: z.string(), mark: z.string() }),
     z.object({ kind: z.literal('undo'), way: z.literal('files'), sources, before: z.string(), mark: z.string() }),
   ]),
-  z.object({ kind: z.literal('forget'), backups: z.array(z.string()).readonly() }),
+  z.object({ kind: z.literal('forget'), backups: z.array(z.string()).readonly(), skipsPrune: flag }),
 ]);
 
 /** The container work of the current phase of an operation or a move. It is recorded before the container starts. */

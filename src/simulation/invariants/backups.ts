@@ -8,7 +8,8 @@ const prunings = (trace: Trace) =>
   changesOf(trace, 'begin-data-work').flatMap((change) =>
     (change.after?.machines ?? []).flatMap(({ id, helper }) => {
       const previous = change.before?.machines.find((machine) => machine.id === id)?.helper;
-      if (!helper || helper.id === previous?.id || helper.act.kind !== 'forget') return [];
+      if (!helper || helper.id === previous?.id || helper.act.kind !== 'forget' || helper.act.backups.length === 0)
+        return [];
       const { service, act, begunAt } = helper;
       const backups = (change.after?.copies ?? []).filter(
         (backup) => backup.service === service && backup.way !== undefined,

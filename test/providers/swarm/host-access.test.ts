@@ -160,6 +160,18 @@ describe('the container of every job', async () => {
     }
   });
 
+  it('gets the shared cache only if it restores nothing', () => {
+    const sharing = containers.filter(({ hostConfig }) => writableIn(hostConfig).includes('skep-cache-2027-01-02'));
+    expect([...new Set(sharing.map(({ script }) => script))].sort()).toEqual([
+      'backup-database.sh',
+      'backup-files.sh',
+      'backup-frozen.sh',
+      'copy.sh',
+      'forget.sh',
+      'list.sh',
+    ]);
+  });
+
   // restic unlinks its temporary files, so it cannot save a snapshot under the filter.
   it("gets the service's own mounts writable only to mark a copy, to receive one, or without deletion", () => {
     const writers = containers.filter(

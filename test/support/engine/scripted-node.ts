@@ -59,7 +59,12 @@ export function aScriptedNode({
     const { Name = '', DriverOpts, Labels, HostConfig } = (body ?? {}) as Record<string, never>;
     if (method === 'GET' && path in responses) return responses[path];
     if (path === '/info')
-      return { DockerRootDir: '/var/lib/docker', SecurityOptions: ['name=seccomp'], Swarm: { NodeID: 'n1' } };
+      return {
+        SystemTime: '2027-01-02T03:04:05Z',
+        DockerRootDir: '/var/lib/docker',
+        SecurityOptions: ['name=seccomp'],
+        Swarm: { NodeID: 'n1' },
+      };
     if (path === '/volumes/create') return addVolume(Name, DriverOpts, Labels);
     if (path === '/volumes') {
       const kind = /skep\.kind=([\w-]+)/.exec(JSON.stringify(query))?.[1];

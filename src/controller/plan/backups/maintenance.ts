@@ -1,5 +1,5 @@
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
-import type { DataResult, RestoreTestCounts } from '../../../model/data/data-work.ts';
+import type { DataAction, DataResult, RestoreTestCounts } from '../../../model/data/data-work.ts';
 import type { MaintenanceOperation } from '../../../model/data/operation.ts';
 import { withDumpErrors } from './dump-errors.ts';
 import type { PhaseInput, Transition } from './transition.ts';
@@ -28,27 +28,32 @@ export function advanceMaintenance(operation: MaintenanceOperation, input: Phase
   if (operation.checksUpgrade !== undefined)
     return { ...finish, entry: withUpgradeCheck(entry, operation.checksUpgrade, result) };
   if (act.kind === 'prove') return { ...finish, entry: afterTest(entry, act.backup, result, situation.now) };
-  return act.kind === 'forget' ? { ...finish, entry: afterPruning(entry, act.backups, result) } : finish;
+  return act.kind === 'forget' ? { ...finish, entry: afterPruning(entry, act, result, situation.now) } : finish;
 }
 
 /**
  * The service's entry after pruning. It counts as failed (`unremoved`) also if the repository still lists a removed
  * snapshot.
- * @param removed the IDs of the snapshots that restic was asked to remove
  */
 function afterPruning(
   previous: ServiceBackupRecord,
-  removed: readonly string[],
+  { backups: removed, skipsPrune }: Extract<DataAction, { kind: 'forget' }>,
   result: DataResult,
+  now: number,
 ): ServiceBackupRecord {
-  const { expired, unremoved, untagged, ...entry } = previous;
+  const { expired, unremoved, untagged, forgottenAt, ...entry } = previous;
   const listed = result.backups?.map(({ id }) => id);
   const survivors = removed.filter((id) => listed?.includes(id));
   const problem = result.problem ?? (survivors.length > 0 ? `the repository still lists ${survivors[0]}` : null);
   if (problem !== null) return { ...entry, ...(untagged && { untagged }), unremoved: problem };
   const remaining = untagged?.filter((id) => !removed.includes(id)) ?? [];
   const retained = (entry.kept ?? []).filter(({ id }) => !removed.includes(id));
-  return { ...entry, kept: retained, ...(remaining.length > 0 && { untagged: remaining }) };
+  return {
+    ...entry,
+    ...(skipsPrune ? { forgottenAt: now } : { prunedAt: now }),
+    kept: retained,
+    ...(remaining.length > 0 && { untagged: remaining }),
+  };
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { RetentionPolicy } from '../../../model/cluster-spec/backups-schema.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { goodSnapshots, type Snapshot, swarmOf } from '../../../model/data/snapshot.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 
@@ -47,4 +48,24 @@ export function expiredSnapshots(
     for (const id of [...newestByPeriod.values()].slice(0, keep[period])) retained.add(id);
   }
   return ownSnapshots.flatMap(({ id, at }) => (retained.has(id) || now - at < MIN_AGE_MS ? [] : [id]));
+}
+
+/**
+ * Returns a function that gives the removal that is due for a service, or null. Expired snapshots are forgotten at once. A
+ * prune reads the whole repository, so all services share one per UTC day, after their scheduled backups. A full repository
+ * is pruned at once.
+ */
+export function planRemovals(
+  entries: readonly ServiceBackupRecord[],
+  isScheduledBackupDue: boolean,
+  now: number,
+): (entry: ServiceBackupRecord) => RecordedAction | null {
+  // Ignore a future timestamp written by a controller whose clock is ahead.
+  const lastPrunedAt = Math.max(0, ...entries.map(({ prunedAt = 0 }) => (prunedAt <= now ? prunedAt : 0)));
+  const isFull = entries.some(({ failed }) => failed?.isRepositoryFull);
+  const mayPrune = isFull || (!isScheduledBackupDue && PERIODS.daily(lastPrunedAt) !== PERIODS.daily(now));
+  return ({ expired, forgottenAt = 0 }) => {
+    if (expired) return { kind: 'forget', backups: expired, ...(!mayPrune && { skipsPrune: true }) };
+    return mayPrune && forgottenAt > lastPrunedAt ? { kind: 'forget', backups: [] } : null;
+  };
 }

@@ -10,6 +10,7 @@ import type { LiveSituation } from '../situation.ts';
 import { startBackup } from './backup.ts';
 import { runningNode } from './data-nodes.ts';
 import { backupMethodOf, reasonCannotStop } from './method.ts';
+import { planRemovals } from './retention.ts';
 import type { Transition } from './transition.ts';
 
 /** When backups, pruning and restore tests are due. */
@@ -92,20 +93,37 @@ export function nextRoutine(
 ): Transition | null {
   const { now, swarm } = situation;
   const lastScheduledAt = scheduleOf(declared, situation).last ?? 0;
-  const due = swarm.services.flatMap(
-    (service): readonly { rank: number; triedAt?: number; transition: Transition }[] => {
-      const entry = entries[service.name];
-      const method = backupMethodOf(service);
-      const dataNode = entry && runningNode(service, entry, situation);
-      if (!entry || !method || !dataNode || (method.mode === 'stop' && reasonCannotStop(service, swarm) !== null))
-        return [];
+  const candidates = swarm.services.flatMap((service) => {
+    const entry = entries[service.name];
+    const method = backupMethodOf(service);
+    const dataNode = entry && runningNode(service, entry, situation);
+    if (!entry || !method || !dataNode || (method.mode === 'stop' && reasonCannotStop(service, swarm) !== null))
+      return [];
+    const isDue = backupDueAt(service, entry, lastScheduledAt, situation) <= now;
+    return { service, entry, method, dataNode, isDue, isScheduled: (entry.scheduledAt ?? -1) < lastScheduledAt };
+  });
+  const removalOf = planRemovals(
+    Object.values(entries),
+    candidates.some(({ isDue, isScheduled }) => isDue && isScheduled),
+    now,
+  );
+  const due = candidates.flatMap(
+    ({
+      service,
+      entry,
+      method,
+      dataNode,
+      isDue,
+      isScheduled,
+    }): readonly { rank: number; triedAt?: number; transition: Transition }[] => {
       const run = (kind: 'prune' | 'verify', work: RecordedAction): Transition => ({
         next: { kind, phase: 'run', service: service.name, ...dataNode, startedAt: now, since: now },
         work,
       });
-      if (entry.expired) return [{ rank: 0, transition: run('prune', { kind: 'forget', backups: entry.expired }) }];
-      if (backupDueAt(service, entry, lastScheduledAt, situation) <= now) {
-        const isScheduled = (entry.scheduledAt ?? -1) < lastScheduledAt;
+      const removal = removalOf(entry);
+      // Expired snapshots go first, so that the day's prune frees their data too.
+      if (removal) return [{ rank: entry.expired ? -1 : 0, transition: run('prune', removal) }];
+      if (isDue) {
         const isDump = method.way !== 'files';
         if (!isDump && entry.scheduledAt === undefined && awaitsFirstDump(entries, situation)) return [];
         const transition = startBackup({ service, method, dataNode, entry, isScheduled }, situation);

@@ -33,6 +33,8 @@ export interface ScriptJob {
   readonly hostConfig?: Readonly<Record<string, unknown>>;
   /** The container gets no network and no repository credentials. */
   readonly isOffline?: true;
+  /** The container gets the node's cache volume. A job that restores or tests a backup must read only the repository. */
+  readonly sharesCache?: true;
   /** The script does not start while a container uses one of these sources, unless it is a task of the service `except`. */
   readonly exclusive?: { readonly sources: readonly string[]; readonly except?: string };
   /** The line that `await_release` in common.sh reads. It is sent after the check of `exclusive`. */

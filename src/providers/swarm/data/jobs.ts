@@ -12,8 +12,15 @@ import { discardJob } from './staging.ts';
 import { swapJob } from './swap.ts';
 import { removeTwin } from './twin.ts';
 
+const SHARING_CACHE: readonly DataAction['kind'][] = ['backup', 'copy', 'forget'];
+
 /** Creates the action's resources on the node, and returns the script to run. Rejects with a user-facing message. */
 export async function prepareJob(action: DataAction, context: JobContext): Promise<ScriptJob> {
+  const job = await jobFor(action, context);
+  return SHARING_CACHE.includes(action.kind) ? { ...job, sharesCache: true } : job;
+}
+
+async function jobFor(action: DataAction, context: JobContext): Promise<ScriptJob> {
   switch (action.kind) {
     case 'backup':
       if (action.way === 'files') return fileBackupJob(action, context);
@@ -35,7 +42,10 @@ export async function prepareJob(action: DataAction, context: JobContext): Promi
     case 'discard':
       return discardJob(action, context);
     case 'forget':
-      return { script: 'forget.sh', variables: { SKEP_SNAPSHOTS: action.backups.join(' ') } };
+      return {
+        script: 'forget.sh',
+        variables: { SKEP_SNAPSHOTS: action.backups.join(' '), ...(action.skipsPrune && { SKEP_SKIPS_PRUNE: '1' }) },
+      };
   }
 }
 

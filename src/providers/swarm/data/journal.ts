@@ -10,7 +10,12 @@ import { asLines } from './job.ts';
  */
 
 /** Values of the label `skep.kind`. */
-export const VOLUME_KIND = { journal: 'restore-journal', staged: 'staged', replaced: 'replaced' } as const;
+export const VOLUME_KIND = {
+  journal: 'restore-journal',
+  staged: 'staged',
+  replaced: 'replaced',
+  cache: 'restic-cache',
+} as const;
 const WRITE_LIMIT_MS = 30_000;
 
 const directorySchema = z.object({
@@ -71,7 +76,7 @@ export const createVolume = (
   signal: AbortSignal,
 ): Promise<Volume> => engine.call({ method: 'POST', path: '/volumes/create', body, limitMs: WRITE_LIMIT_MS }, signal);
 
-async function volumesOfKind(engine: Engine, kind: string, signal: AbortSignal): Promise<readonly Volume[]> {
+export async function volumesOfKind(engine: Engine, kind: string, signal: AbortSignal): Promise<readonly Volume[]> {
   const query = { filters: { label: [`${LABEL.kind}=${kind}`] } };
   const listed = await engine.call<{ Volumes: readonly Volume[] | null }>(
     { method: 'GET', path: '/volumes', query },

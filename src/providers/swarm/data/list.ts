@@ -13,7 +13,7 @@ const noRepositorySchema = z.object({ hasRepository: z.literal(false) });
 /** Lists the snapshots that are tagged with the cluster name `clusterName`. */
 export async function listSnapshots(context: NodeContext, clusterName: string): Promise<SnapshotListing> {
   const variables = { SKEP_CLUSTER: clusterName, SKEP_CONNECT_SECONDS: String(CONNECT_SECONDS) };
-  const messages = jsonLines(await runScript(context, { script: 'list.sh', variables }));
+  const messages = jsonLines(await runScript(context, { script: 'list.sh', variables, sharesCache: true }));
   if (matching(messages, noRepositorySchema).length > 0) return { hasRepository: false, snapshots: [] };
   const [listed] = matching(messages, resticSnapshotsSchema);
   // An empty listing would let a service start without its data.

@@ -14,6 +14,7 @@ import { createFrameSplitter } from '../../../docker/exec-stream.ts';
 import { isStatus } from '../../../docker/problems.ts';
 import { pullImage } from '../../../docker/pull.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
+import { prepareCacheVolume } from './cache-volume.ts';
 import type { NodeContext, ScriptJob } from './job.ts';
 import { failureOf } from './result.ts';
 import { expectUnused } from './sources.ts';
@@ -99,7 +100,8 @@ async function startIdleContainer(
   ...[context, name, labels, job]: Parameters<typeof startScript>
 ): Promise<WaitingScript> {
   const { engine, repository, signal } = context;
-  const body = containerSpec(context, labels, job);
+  const mounts = [...(job.mounts ?? []), ...(job.sharesCache ? await prepareCacheVolume(context) : [])];
+  const body = containerSpec(context, labels, { ...job, mounts });
   // Later calls use the ID: after a late response, the name may belong to a newer container.
   const { Id } = await createContainer(engine, name, body, signal).catch(async (error) => {
     if (!isStatus(error, 404)) throw error;

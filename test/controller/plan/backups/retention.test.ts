@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { START } from '../../../support/planner/builders.ts';
+import { aService, START } from '../../../support/planner/builders.ts';
 import { aBackedUpWorld, aBackupWorld, aSnapshot, BACKUPS, DAY, DB, MINUTE } from './support/backup-world.ts';
 
 const KEEP_ONE = { ...BACKUPS, keep: { daily: 1, weekly: 0, monthly: 0 } };
@@ -73,5 +73,41 @@ describe('retention', () => {
     world.repository = [...world.repository, aSnapshot('theirs', world.now, { marks: ['swarm=old'] })];
     world.repeat(1);
     expect(world.state()?.warnings).toMatchObject([{ reason: 'OtherSwarmActive' }]);
+  });
+});
+
+describe('the prune of the repository', () => {
+  const prunesOf = ({ begun }: ReturnType<typeof aBackupWorld>) =>
+    begun.filter((act) => act.kind === 'forget' && !act.skipsPrune);
+
+  function anHourlyWorld() {
+    const world = aBackedUpWorld([DB], { ...KEEP_ONE, at: '0 * * * *' });
+    world.repeat(54, {}, 60 * MINUTE);
+    world.begun = [];
+    return world;
+  }
+
+  it('runs once for all services, after their scheduled backups', () => {
+    const others = ['blog_db', 'wiki_db'].map((name) => aService(name, { image: 'postgres:17', localData: [name] }));
+    const world = aBackedUpWorld([DB, ...others], KEEP_ONE);
+    world.repeat(3);
+    world.begun = [];
+    world.repeat(1);
+    expect(world.kinds().filter((kind) => kind === 'backup')).toHaveLength(3);
+    expect(world.begun).toContainEqual(expect.objectContaining({ skipsPrune: true }));
+    expect(prunesOf(world)).toEqual([world.begun.at(-1)]);
+  });
+
+  it('runs once a day with an hourly schedule', () => {
+    const world = anHourlyWorld();
+    world.repeat(24, {}, 60 * MINUTE);
+    expect(prunesOf(world)).toHaveLength(1);
+  });
+
+  it.each([{}, { problem: 'no space' }])('runs at once for a full repository, and only once: %j', (forget) => {
+    const world = anHourlyWorld();
+    world.repeat(2, { backup: { problem: 'no space', isRepositoryFull: true }, forget }, 60 * MINUTE);
+    expect(world.kinds()).toEqual(['backup', 'forget', 'backup']);
+    expect(prunesOf(world)).toMatchObject([{ backups: [] }]);
   });
 });
