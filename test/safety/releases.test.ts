@@ -38,7 +38,6 @@ describe('a failed version', () => {
     });
     const cluster = await aSingleServer(services('1', '1'));
     await release(cluster, services('2', 'fails'), 60);
-    // An automatic rollback with these risks would be held.
     expect(cluster.stack()?.state).toBe('Failed');
     expect(await Promise.all(['web', 'migrates', 'sqlite', 'rotates'].map(cluster.imageOf))).toEqual([
       'web:1',
@@ -46,6 +45,13 @@ describe('a failed version', () => {
       'web:fails',
       'web:fails',
     ]);
+  });
+
+  it('starts no automatic rollback after a job has run', async () => {
+    const cluster = await aSingleServer({ migrate: migration('1'), web: web('1') }, { edition: undefined });
+    await release(cluster, { migrate: migration('2'), web: web('fails') });
+    expect([cluster.stack()?.state, await cluster.imageOf('web')]).toEqual(['Failed', 'web:fails']);
+    expect(cluster.stack()?.because).toContain('not rolled back automatically');
   });
 
   it('is withdrawn without onFailure only if its old task still serves', async () => {
