@@ -19,7 +19,7 @@ const npm = (...args) =>
  * Two entries of package.json belong to this workaround:
  * - `bundleDependencies`: npm unpacks a package that bundles anything before its dependencies. Otherwise they would already
  *   be in the target directory when it is replaced.
- * - `optionalDependencies`: in a global install, npm treats everything below such a package as required. Without this entry,
+ * - `optionalDependencies`: in a global install, npm treats everything below such a package as required. Without cpu-features there,
  *   the install would fail wherever the optional addon of ssh2 cannot be compiled.
  */
 function repairGlobalGitInstall() {

@@ -6,14 +6,14 @@ import { describe, expect, it } from 'vitest';
  * out when the registry it asked does not have it.
  */
 describe('package-lock.json', () => {
-  it("bundles the AWS SDK's packages, whose later versions do not support Node.js 20", () => {
+  it('has only versions of the AWS SDK that package.json pins, because later ones do not support Node.js 20', () => {
     const read = (file: string) => JSON.parse(readFileSync(new URL(`../${file}`, import.meta.url), 'utf8'));
-    const { dependencies, bundleDependencies } = read('package.json');
-    expect(bundleDependencies).toEqual(
-      expect.arrayContaining(Object.keys(dependencies).filter((name) => name.startsWith('@aws-sdk/'))),
-    );
-    const packages = Object.entries<{ inBundle?: true; dev?: true }>(read('package-lock.json').packages);
-    expect(packages.filter(([path, { inBundle, dev }]) => /@(aws|smithy)/.test(path) && !inBundle && !dev)).toEqual([]);
+    const { dependencies, optionalDependencies } = read('package.json');
+    const locked = Object.entries<{ version: string }>(read('package-lock.json').packages)
+      .filter(([path]) => /^node_modules\/@(aws|aws-sdk|smithy)\/[^/]+$/.test(path))
+      .map(([path, { version }]) => [path.replace('node_modules/', ''), version]);
+    expect(locked.length).toBeGreaterThan(20);
+    expect({ ...dependencies, ...optionalDependencies }).toMatchObject(Object.fromEntries(locked));
   });
 
   it('lists every optional dependency of every package, for every platform', () => {
