@@ -9,6 +9,8 @@ import { valuesIn } from './release/env-edit.ts';
 /** Finds the files that a project has for production, next to those that Compose reads by default. Pure. Paths are absolute. */
 
 const COMPOSE_FILE = /^((docker-)?compose[._-])?prod(uction)?([._-](docker-)?compose)?\.ya?ml$/;
+/** A project without a default file may share this one between its environments. */
+const BASE_FILE = /^(docker-)?compose[._-](base|common)\.ya?ml$/;
 /** Frameworks keep secrets in the `.local` file, and commit the other one. */
 const ENV_FILES = [
   '.env.production.local',
@@ -32,19 +34,22 @@ export const isProductionEnv = (path: string): boolean => ENV_FILES.includes(bas
 export function productionComposeFiles(directory: ProjectDirectory): readonly (readonly string[])[] {
   const { source, read } = directory;
   const listing = read(source);
-  const names = listing.kind === 'directory' ? listing.names.filter((name) => COMPOSE_FILE.test(name)) : [];
-  const [main] = defaultFilesIn(source, read);
-  return names.flatMap((name) => {
-    const path = join(source, name);
-    const text = textOf(path, read);
-    if (!/^["']?(services|include)["']?\s*:/m.test(text)) return [];
-    if (main === undefined) return [[path]];
-    // One of the two is a link to the other, or a copy of it.
-    if (text === textOf(main, read)) return [];
-    const { project } = load({ compose: [path], env: null }, directory);
-    if (!isSelfContained(project)) return [[main, path]];
-    return isOverride(project, text, basename(main)) ? [[main, path], [path]] : [[path], [main, path]];
-  });
+  const names = listing.kind === 'directory' ? listing.names : [];
+  const base = names.find((name) => BASE_FILE.test(name));
+  const [main = base && join(source, base)] = defaultFilesIn(source, read);
+  return names
+    .filter((name) => COMPOSE_FILE.test(name))
+    .flatMap((name) => {
+      const path = join(source, name);
+      const text = textOf(path, read);
+      if (!/^["']?(services|include)["']?\s*:/m.test(text)) return [];
+      if (main === undefined) return [[path]];
+      // One of the two is a link to the other, or a copy of it.
+      if (text === textOf(main, read)) return [];
+      const { project } = load({ compose: [path], env: null }, directory);
+      if (!isSelfContained(project)) return [[main, path]];
+      return isOverride(project, text, basename(main)) ? [[main, path], [path]] : [[path], [main, path]];
+    });
 }
 
 /** Whether every service has an image, and the file declares everything that its services refer to. */
@@ -79,13 +84,16 @@ export interface ProductionEnv {
 export function productionEnvOf(files: FileChoice, directory: ProjectDirectory): ProductionEnv | undefined {
   const { source, read } = directory;
   const paths = ENV_FILES.map((name) => join(source, name)).filter((path) => read(path).kind === 'file');
-  const defaults = files.env === null ? [] : variablesIn(files.env, read);
+  const defaults = (files.env !== null && variablesIn(files.env, read)) || [];
   const candidates = paths.flatMap((path) => {
+    const names = variablesIn(path, read);
+    // The run then reports the syntax error, instead of deploying the development values.
+    if (names === null) return { path, lacking: [], isLikely: true };
     const { variables } = load({ ...files, env: path }, directory).project;
     const envFiles = envFilesOf(files.compose, directory);
     const isUsed = (name: string): boolean =>
       variables.has(name) || (envFiles.includes(files.env ?? '') && defaults.includes(name));
-    const set = variablesIn(path, read).filter(isUsed);
+    const set = names.filter(isUsed);
     const lacking = defaults.filter((name) => variables.has(name) && !set.includes(name));
     return set.length > 0 || envFiles.includes(path) ? { path, lacking, isLikely: lacking.length <= set.length } : [];
   });
@@ -111,7 +119,9 @@ function textOf(path: string, read: ReadEntry): string {
   return entry.kind === 'file' ? decodeText(entry.bytes) : '';
 }
 
-function variablesIn(path: string, read: ReadEntry): readonly string[] {
+/** Null if the file cannot be parsed. */
+function variablesIn(path: string, read: ReadEntry): readonly string[] | null {
   const entry = read(path);
-  return Object.keys((entry.kind === 'file' && valuesIn(entry.bytes)) || {});
+  const values = entry.kind === 'file' && valuesIn(entry.bytes);
+  return values ? Object.keys(values) : null;
 }

@@ -23,6 +23,11 @@ describe('the Compose files for production', () => {
     (name) => expect(choicesIn({ [name]: web() })).toEqual([name]),
   );
 
+  it('go on top of a base file if there is no default one', () =>
+    expect(choicesIn({ 'compose.base.yaml': web(), [ALONE]: 'services: {web: {user: app}}' })).toEqual([
+      `compose.base.yaml ${ALONE}`,
+    ]));
+
   it.each([
     ['is a whole project', web(), [ALONE, ON_TOP]],
     ['has a byte order mark', `\ufeff${web()}\r\n`, [ALONE, ON_TOP]],
@@ -59,6 +64,9 @@ describe('the variables file for production', () => {
 
   it('is not the default answer if it lacks most of them', () =>
     expect(offerIn(USES, { '.env.production': 'A=2' })?.isLikely).toBe(false));
+
+  it('stays the default answer with a syntax error', () =>
+    expect(offerIn(USES, { '.env.production': 'A="a"b"' })?.isLikely).toBe(true));
 
   it('is not a file that only the application reads', () =>
     expect(offerIn(USES, { '.env.production': 'VITE_URL=/' })).toBeUndefined());
