@@ -81,21 +81,23 @@ export function createGrants(file: string, sink: EventSink): () => Promise<reado
 }
 
 /** Authenticates a request. Returns null if access is denied. */
-export function authenticateRequest(
-  grants: readonly Grant[],
-  { remote, httpVersion, header, tokens }: RequestOrigin,
-): WebUser | null {
+export function authenticateRequest(grants: readonly Grant[], origin: RequestOrigin): WebUser | null {
+  const { header, tokens } = origin;
   const users = tokens.flatMap((token) => {
     const grant = grants.find((candidate) => constantTimeEquals(candidate.token, token));
     return grant ? [userOfGrant(grant, header('x-forwarded-user'))] : [];
   });
   const user = users.find(({ mayAct }) => mayAct) ?? users[0];
   if (user) return user;
+  return isLocalRequest(origin) ? { name: null, mayAct: false, byToken: false, formKey: '' } : null;
+}
+
+/** Whether a client on this host has asked for a loopback address, and nothing reveals a proxy. */
+export function isLocalRequest({ remote, httpVersion, header }: Omit<RequestOrigin, 'tokens'>): boolean {
   // nginx adds no forwarding header by default, but before 1.29.7 it used HTTP/1.0 upstream, which no browser does.
   const isForwarded = httpVersion === '1.0' || FORWARDED.some((name) => header(name));
   // Checking Host prevents DNS rebinding: a rebound page sends the attacker's hostname.
-  const isLocal = LOOPBACK.test(remote ?? '') && OWN_HOST.test(header('host') ?? '') && !isForwarded;
-  return isLocal ? { name: null, mayAct: false, byToken: false, formKey: '' } : null;
+  return LOOPBACK.test(remote ?? '') && OWN_HOST.test(header('host') ?? '') && !isForwarded;
 }
 
 function userOfGrant(grant: Grant, forwardedUser: string | undefined): WebUser {

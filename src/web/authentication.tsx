@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { Context, Hono } from 'hono';
 import { getCookie } from 'hono/cookie';
 import { serialize } from 'hono/utils/cookie';
-import { authenticateRequest, createGrants, type WebUser } from './access.ts';
+import { authenticateRequest, createGrants, isLocalRequest, type WebUser } from './access.ts';
 import type { WebDependencies, WebEnv } from './dependencies.ts';
 import { htmlOf } from './parts.tsx';
 import type { FindPeerProcess } from './peer-process.ts';
@@ -20,7 +20,7 @@ export interface AuthenticationOptions {
   readonly fleet?: WebDependencies['fleet'];
   /** Null if clients on this host need a token too. */
   readonly findPeerProcess: FindPeerProcess | null;
-  /** Signs browsers in below `privatePathOf` their token. Such an app has no links to share, and no proxy prefix. */
+  /** Signs every browser in below `privatePathOf` their token. Such an app has no links to share, and no proxy prefix. */
   readonly usesPrivatePath?: boolean;
 }
 
@@ -33,11 +33,9 @@ export function addAuthentication(
   const refused = new Set<string>();
 
   async function authenticate(c: Context<WebEnv>, ...tokens: readonly (string | undefined)[]): Promise<WebUser | null> {
-    const { socket, httpVersion } = c.env.incoming;
+    const { socket } = c.env.incoming;
     const user = authenticateRequest(await grants(), {
-      remote: socket.remoteAddress,
-      httpVersion,
-      header: (name) => c.req.header(name),
+      ...originOf(c),
       tokens: tokens.filter((token) => token !== undefined),
     });
     if (user === null || user.byToken) return user;
@@ -57,6 +55,12 @@ export function addAuthentication(
   async function signIn(c: Context<WebEnv>, token: string, next: string): Promise<Response> {
     const user = await authenticate(c, token);
     if (!user?.byToken) return c.html(htmlOf(<TokenPage hint={tokenHint} depth={0} next={next} isWrong />, fleet), 401);
+    const isPrintedLink = c.req.method === 'GET' && new URL(c.req.url).pathname === '/' && isLocalRequest(originOf(c));
+    if (isPrintedLink && !usesPrivatePath) {
+      // Other ports of this host must not get the cookie. A proxy may still add a prefix, so the private path sets it itself.
+      c.header('Set-Cookie', cookie(c, '', 0));
+      return c.redirect(`.${privatePathOf(token)}/?${new URLSearchParams({ token, next })}`, 303);
+    }
     // Without a Path, the cookie is scoped to the UI's directory, and is not sent to other apps behind the same proxy.
     const path = usesPrivatePath ? privatePathOf(token) : undefined;
     c.header('Set-Cookie', cookie(c, token, COOKIE_MAX_AGE_S, path));
@@ -117,6 +121,12 @@ export function addAuthentication(
 
 /** API clients get no HTML, and send their token in a header. */
 const isApiPath = (path: string): boolean => path.startsWith('/api/') || path === '/metrics';
+
+const originOf = ({ env: { incoming }, req }: Context<WebEnv>) => ({
+  remote: incoming.socket.remoteAddress,
+  httpVersion: incoming.httpVersion,
+  header: (name: string) => req.header(name),
+});
 
 function urlOf(c: Context<WebEnv>): URL {
   const url = new URL(c.req.url);

@@ -52,8 +52,8 @@ interface ShellOptions extends AuthenticationOptions {
 
 /** An app with security headers, a body limit and the assets. Every route that is added to it is authenticated. */
 export function createShell(options: ShellOptions): Hono<WebEnv> {
-  const { sink, cache, fleet, largeBodies, usesPrivatePath } = options;
-  const app = new Hono<WebEnv>(usesPrivatePath ? { getPath: (request) => withoutPrivatePath(getPath(request)) } : {});
+  const { sink, cache, fleet, largeBodies } = options;
+  const app = new Hono<WebEnv>({ getPath: (request) => withoutPrivatePath(getPath(request)) });
   app.use(HEADERS, asPlainRequest, (c, next) => {
     const maxSize = largeBodies && c.req.path.startsWith(largeBodies.prefix) ? largeBodies.maxBytes : MAX_BODY_BYTES;
     return bodyLimit({ maxSize })(c, next);

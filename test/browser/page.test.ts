@@ -59,7 +59,7 @@ async function open(path: string, options: Parameters<Browser['newContext']>[0] 
   });
   page.on('pageerror', (error) => void errors.push(String(error)));
   await visit(page, `${url}?token=${token}`);
-  if (path !== '') await visit(page, url + path);
+  if (path !== '') await visit(page, page.url() + path);
   return page;
 }
 

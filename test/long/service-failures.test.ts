@@ -58,6 +58,7 @@ beforeAll(async () => {
   url = web.url;
   browser = await launchBrowser();
   page = await openPage(browser, `${url}?token=${web.token}`, errors, { viewport: LAPTOP });
+  url = page.url();
 }, 600_000);
 afterAll(async () => {
   await browser?.close();

@@ -83,6 +83,17 @@ describe('a link with a token', () => {
     expect((await harness.ask(`/api/clusters?${ada}`, { from: '10.0.0.7' })).status).toBe(401);
   });
 
+  it('sets the cookie below a private path on loopback, where other ports would receive it', async () => {
+    const harness = await createWebHarness();
+    const first = await harness.ask(`/?token=${TOKENS.ada}&q=web`);
+    expect(first.headers.get('set-cookie')).toMatch(/^skep-7537=; Max-Age=0; /);
+    const target = first.headers.get('location') ?? '';
+    expect(target).toMatch(/^\.\/~[\w-]{22}\/\?/);
+    const second = await harness.ask(target.slice(1));
+    expect(second.headers.get('set-cookie')).toMatch(/^skep-7537=a+; Max-Age=\d+; HttpOnly; SameSite=Lax$/);
+    expect(second.headers.get('location')).toBe('./?q=web');
+  });
+
   it('asks for a valid token when its token is wrong', async () => {
     const harness = await createWebHarness();
     const answer = await harness.ask('/?token=nonsense');
