@@ -20,8 +20,18 @@ export function dataWarnings(
     const storage = services.find((service) => service.name === name)?.storage;
     return storage && volatileDataOf(storage);
   }
+  function pinProblemsOf({ name, hasHome, replicas }: DataUser): readonly string[] {
+    const limit = services.find((service) => service.name === name)?.storage?.maxReplicasPerNode ?? 0;
+    if (!hasHome || limit === 0 || limit >= replicas) return [];
+    return [
+      `all its replicas are pinned to the node with its data, so only ${limit} of ${replicas} can start; remove max_replicas_per_node, or keep its files on shared storage`,
+    ];
+  }
   const warnings = users.flatMap((user, i) =>
-    problemsOf(user, volatileOf(user), users.slice(0, i), keyOf).map((message) => ({ key: keyOf(user), message })),
+    [...problemsOf(user, volatileOf(user), users.slice(0, i), keyOf), ...pinProblemsOf(user)].map((message) => ({
+      key: keyOf(user),
+      message,
+    })),
   );
   return warnings.map(
     ({ key, message }) => `${locate(['services', key, 'volumes'], 'volumes')}: service ${key}: ${message}`,

@@ -19,6 +19,10 @@ describe('skep validate', () => {
   it.each<[string, StackFile['services']]>([
     ['several replicas', { db: db({ replicas: 2 }) }],
     ['skep.database: client', { db: db(), copy: db() }],
+    [
+      'only 1 of 2',
+      { web: db({ replicas: 2, labels: { 'skep.data': 'home' }, placement: { max_replicas_per_node: 1 } }, 'app') },
+    ],
     ['none of its volumes', { db: db({}, 'postgres:18') }],
     ['different nodes', { a: db(on('w1', { 'skep.data': 'home' }), 'app'), b: db(on('w2'), 'app') }],
   ])('warns with a position: %s', (text, services) => {
