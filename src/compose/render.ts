@@ -1,6 +1,7 @@
 import { type Stats, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
+import { isOutsideLink, outsideLinkWarning } from '../base/outside-link.ts';
 import { fail, ok } from '../base/result.ts';
 import { isNoClient, NO_CLIENT, type RunProgram } from '../base/run-program.ts';
 import { decodeText, isText } from '../base/text-file.ts';
@@ -150,6 +151,7 @@ export function createRenderer(
       return fail(redactVariableValues(describeStackFileErrors(allErrors, files), values, names));
     }
     const notices = [
+      ...[...stamps.keys()].flatMap((path) => (isOutsideLink(root, path) ? outsideLinkWarning(root, path) : [])),
       ...warnings,
       ...config.value.notices,
       ...ignoredOptionWarnings(file),
