@@ -73,7 +73,7 @@ export function dockerWarningsIn(stderr: string, { services }: StackFile): reado
       ports.some((mapping) => mapping.published === Number(port)),
     );
     const subject = publishers.map(([name]) => `${name} `).join('');
-    return `${subject}publishes port ${port} on all addresses of the nodes, not only on ${address}: Swarm cannot bind a port to one address`;
+    return `${subject}publishes port ${port} on all addresses of the nodes, not only on ${address}: Swarm cannot bind a port to one address. To keep it private, remove the port`;
   }
 }
 

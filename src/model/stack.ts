@@ -3,6 +3,7 @@ import type { DataHold } from './data/data-hold.ts';
 import type { StorageFacts } from './data/storage.ts';
 import type { DatabaseSetup } from './data/version-change.ts';
 import type { StoredDiagnosis } from './diagnosis.ts';
+import type { StackExposure } from './exposure/port-reach.ts';
 import type { MachineId } from './ids.ts';
 import type { Schedule } from './jobs/schedule.ts';
 import type { LostImageNotice } from './shipped-images.ts';
@@ -214,6 +215,7 @@ export interface ObservedStack {
   readonly updateGaps?: readonly string[];
   /** The services for which `onFailure: Rollback` cannot act. One line for each cause, for `skep validate`. */
   readonly rollbackGaps?: readonly string[];
+  readonly exposure?: StackExposure;
   /** Those of the files and of the saved releases, as far as they have been read. */
   readonly versions?: ServiceVersions;
   /** Keyed by service. Missing where the docker client did not translate the service. */

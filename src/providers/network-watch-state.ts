@@ -29,6 +29,7 @@ export interface WatchState {
   probed: ReadonlySet<MachineId>;
   faults: readonly TrackedFault[];
   lowNetworks: readonly LowNetwork[];
+  exposure?: NetworkView['exposure'];
   ports: readonly PortStatus[];
   answeredPorts: readonly string[];
   /** By server that skep has drained: how many rounds must still probe it once it is active again. */
@@ -103,6 +104,7 @@ export function resumedState(last: NetworkView | undefined, clock: Pick<Clock, '
     ...initialState(clock.monotonic()),
     faults: confirmed.map((fault) => ({ ...fault, isUnheard: true })),
     answeredPorts,
+    exposure: last?.exposure,
   };
   return { ...state, view: viewOf(state) };
 }
@@ -122,6 +124,7 @@ export function viewOf(state: WatchState): NetworkView {
     ...(state.drained.size > 0 && { drained: [...state.drained.keys()].sort() }),
     ...(isRetrying(state) && { isRetrying: true }),
     ...(lowNetworks.length > 0 && { low: lowNetworks }),
+    ...(state.exposure && { exposure: state.exposure }),
     ...(skipped.length > 0 && { skipped: Object.fromEntries(skipped) }),
   };
 }

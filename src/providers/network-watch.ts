@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { type Clock, SLEEP_CANCELLED } from '../base/clock.ts';
 import { mapLimit } from '../base/concurrency.ts';
 import type { Hints } from '../base/hints.ts';
+import { swarmExposureOf } from '../model/exposure/swarm-exposure.ts';
 import type { ClusterName, MachineId, NodeId } from '../model/ids.ts';
 import { canDetect } from '../model/network/can-detect.ts';
 import { diagnoseNetwork } from '../model/network/diagnose.ts';
@@ -167,6 +168,7 @@ export function createNetworkWatch({
       drained: drainedAfter(state, networks, findingsByNode),
       failedRounds: 0,
       lowNetworks: lowNetworks(networks),
+      exposure: swarmExposureOf(networks, findingsByNode, state.exposure),
       skips: skipsAfter(state, readyMembers, results),
     });
     const isPartial = state.drained.size > 0 || machines.some(({ id, engine }) => engine !== null && !probed.has(id));

@@ -14,6 +14,7 @@ import { cloudFormationBranches } from './cloudformation.ts';
 import { controllerBranches } from './controller-branch.ts';
 import { headlineOf, SEVERITY_STYLE } from './headline.ts';
 import { describeLostQuorum } from './lost-quorum.ts';
+import { nodeLossBranches } from './node-loss.ts';
 import { poolBranches } from './pool-branches.ts';
 import { rolloutOf } from './rollout.ts';
 import { isBookkeepingStep } from './shown-forecast.ts';
@@ -41,6 +42,7 @@ export function clusterBranch(file: StatusFile, now: number, isFull = false): Br
     ...staleBranch(status),
     ...controllerBranches(status),
     ...poolBranches(status),
+    ...nodeLossBranches(status, now),
     ...workloadBranches(file, (timestamp) => ago(timestamp, now), isFull),
     ...moveBranches(status),
     ...cloudFormationBranches(status),

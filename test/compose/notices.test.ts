@@ -30,7 +30,7 @@ it('all output of a successful docker command is preserved', () => {
     'a warning of the engine',
   ];
   expect(dockerWarningsIn(stderr.join('\n'), file)).toEqual([
-    'web publishes port 5432 on all addresses of the nodes, not only on 127.0.0.1: Swarm cannot bind a port to one address',
+    'web publishes port 5432 on all addresses of the nodes, not only on 127.0.0.1: Swarm cannot bind a port to one address. To keep it private, remove the port',
     'Ignoring unsupported options: restart, news',
     'a warning of the engine',
   ]);

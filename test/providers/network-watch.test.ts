@@ -10,11 +10,14 @@ import {
 } from '../../src/model/network.ts';
 import type { Machine } from '../../src/model/observed.ts';
 import { createNetworkWatch } from '../../src/providers/network-watch.ts';
+import { parseDataPlane } from '../../src/providers/swarm/network/parse-data-plane.ts';
 import { INGRESS, idOf, someNetworks } from '../support/network/networks.ts';
 import { aMachine } from '../support/planner/builders.ts';
 
 const shop = 'shop' as ClusterName;
 const NAMES = ['m1', 'w1', 'w2'];
+/** These servers have public addresses. */
+const exposure = { openServers: [], unencryptedNetworks: ['shop'] };
 /** A member of the swarm, whose engine answers. */
 function machineOf(name: string): Machine {
   const { engine, ...machine } = aMachine(name);
@@ -51,6 +54,30 @@ function aWatch(say: Say = () => ({}), tell = (all: SwarmNetworks): SwarmNetwork
 }
 
 describe('the background network check', () => {
+  it('reports open swarm ports until it has read rules that limit them, also while the server does not respond', async () => {
+    const rules = [
+      '-A SWARM -j DROP',
+      'no-ipv6',
+      ...['tcp 2377', 'tcp 7946', 'udp 7946', 'udp 4789'].map((port) =>
+        port.replace(/(\w+) (\d+)/, '-A INPUT -p $1 -m $1 --dport $2 -j SWARM'),
+      ),
+    ];
+    const open = ['forward 1', 'rules-read', 'own-address 10.0.0.2/24', 'own-address 203.0.113.2/32'];
+    let lines = open;
+    const { live } = aWatch((machine) => {
+      const dataPlane = parseDataPlane(lines.map((line) => `state host ${line}`).join('\n'), []);
+      return machine !== 'w1' ? {} : dataPlane ? { dataPlane } : null;
+    });
+    for (const [next, servers] of [
+      [open, ['w1']],
+      [[], ['w1']],
+      [[...open, ...rules], []],
+    ] as const) {
+      lines = [...next];
+      expect((await live(130_000))?.exposure?.openServers ?? []).toEqual(servers.map(idOf));
+    }
+  });
+
   it.each([
     [400, [0, 400, 800]],
     [9_000, [0, 3_333, 6_667]],
@@ -67,7 +94,7 @@ describe('the background network check', () => {
   it('asks each server for its address first, and then probes its paths', async () => {
     const { see, live, asked, news } = aWatch();
     expect(see()).toEqual({ asked: [], faults: [] });
-    expect(await live(5_000)).toEqual({ asked: NAMES, faults: [] });
+    expect(await live(5_000)).toEqual({ asked: NAMES, faults: [], exposure });
     expect(asked).toEqual(['m1 0', 'w1 0', 'w2 0', 'm1 2', 'w1 2', 'w2 2']);
     expect(news).toHaveLength(1);
   });
@@ -79,7 +106,7 @@ describe('the background network check', () => {
       const { clock, watch, machines, live } = aWatch(say);
       await clock.step(60_000);
       const faults = [{ ...last.faults[0], isUnheard: true }];
-      expect(watch.of(shop, machines, last)).toEqual({ asked: [], faults, answeredPorts: ['web 80'] });
+      expect(watch.of(shop, machines, last)).toEqual({ asked: [], exposure, faults, answeredPorts: ['web 80'] });
       return (await live(5_000))?.faults;
     };
     expect(last.faults).toMatchObject([{ kind: 'ConntrackFull', looks: 3 }]);
@@ -108,7 +135,7 @@ describe('the background network check', () => {
     const lasting = { m1: noFindings('not-root').unknown, w2: noFindings('not-root').unknown };
     expect((await live(10_000))?.skipped).toEqual(lasting);
     const skipped = { ...lasting, w1: noFindings('no-result').unknown };
-    expect(await live(120_000)).toEqual({ asked: NAMES, faults: [], skipped });
+    expect(await live(120_000)).toEqual({ asked: NAMES, faults: [], exposure, skipped });
   });
 
   it('does not count a server as checked while its probes return no result', async () => {

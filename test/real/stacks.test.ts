@@ -252,7 +252,7 @@ describe('a stack', () => {
       const { notices } = await deployed(file(1, false));
       expect(notices).toEqual([
         'Swarm ignores these options: privileged of web',
-        'web publishes port 8081 on all addresses of the nodes, not only on 127.0.0.1: Swarm cannot bind a port to one address',
+        'web publishes port 8081 on all addresses of the nodes, not only on 127.0.0.1: Swarm cannot bind a port to one address. To keep it private, remove the port',
         'no registry returned a digest for the image of shop_web: nodes may run different versions',
       ]);
       expect(JSON.parse(await inspect('shop_web', '{{json .Spec.TaskTemplate.ContainerSpec}}'))).toMatchObject({

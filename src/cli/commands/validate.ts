@@ -52,11 +52,18 @@ export const addValidate: AddCommand = ({ register, context, action }) => {
         const root = roots.get(located.file) ?? specs;
         const { checkBackupSettings } = await import('../../spec-files/check-backup-settings.ts');
         const { checkTrackedSecrets } = await import('../../spec-files/tracked-secrets.ts');
-        return [
+        const { findOutsideLinks } = await import('../../spec-files/outside-links.ts');
+        const checks = [
           await checkTemplateFile(located, root),
           await checkStackFiles(located, root, context),
           await checkBackupSettings(located, root, context),
           await checkTrackedSecrets(located, root, context),
+        ];
+        const links = findOutsideLinks(located, root);
+        if (!links) return checks;
+        const warnings = links.addTo(checks.flatMap((check) => check.warnings)).flatMap((text) => text.split('\n'));
+        return [
+          { errors: checks.flatMap((check) => check.errors).map(links.redact), warnings: warnings.map(printable) },
         ];
       });
       const errors = [
@@ -131,6 +138,7 @@ async function checkStackFiles(located: LocatedSpec, root: string, context: CliC
     const isRejected = desired?.ok === false && desired.problem !== NO_CLIENT && !desired.isEnvMissing;
     formatFindings.set(stack, await checkFormat(declaration, { cluster: name, directory, root, isRejected }, context));
   }
+  const { declaredExposureWarnings } = await import('../../model/exposure/notices.ts');
   const withLocation = (stack: string, text: string): string =>
     printable(`${locateStack(located, stack)}:1: stack ${stack}: ${text}`);
   return {
@@ -143,10 +151,20 @@ async function checkStackFiles(located: LocatedSpec, root: string, context: CliC
       return errors.map((error) => withLocation(stack, error));
     }),
     warnings: stacks.flatMap(
-      ({ name: stack, desired, notices = [], rollbackGaps = [], updateGaps: [gap, ...remediations] = [] }) => [
-        ...[...notices, ...rollbackGaps, ...(formatFindings.get(stack)?.warnings ?? [])].map((notice) =>
-          withLocation(stack, notice),
-        ),
+      ({
+        name: stack,
+        desired,
+        exposure,
+        notices = [],
+        rollbackGaps = [],
+        updateGaps: [gap, ...remediations] = [],
+      }) => [
+        ...[
+          ...notices,
+          ...declaredExposureWarnings(spec, exposure ? [{ exposure }] : []),
+          ...rollbackGaps,
+          ...(formatFindings.get(stack)?.warnings ?? []),
+        ].map((notice) => withLocation(stack, notice)),
         ...(spec.spec.alerts?.mute ?? []).flatMap(({ reason, subject }) =>
           reason.startsWith('Service') &&
           desired?.ok &&

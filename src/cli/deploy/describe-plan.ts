@@ -2,17 +2,14 @@ import { relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
 import { isSopsEncrypted } from '../../compose/sops.ts';
+import { publishedPortsOf } from '../../compose/stack-exposure.ts';
 import { SKEP, withName } from '../../model/commands.ts';
+import { isOpenDatabase } from '../../model/exposure/port-reach.ts';
 import { withImageLabels } from '../../model/image-names.ts';
 import { UNKNOWN_DIGEST } from '../../operations/deploy/choose-builds.ts';
 import { describeDataLocation } from '../../operations/deploy/data-location.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
-import {
-  describeExposure,
-  describeRouteExposure,
-  isOpenDatabase,
-  publishedPortsOf,
-} from '../../operations/deploy/exposure.ts';
+import { describeExposure, describeRouteExposure } from '../../operations/deploy/exposure.ts';
 import type { StackPreview } from '../../operations/deploy/preview.ts';
 import { withoutResults } from '../../operations/deploy/release/result-fields.ts';
 import type { PlannedServiceChange } from '../../operations/deploy/service-changes.ts';

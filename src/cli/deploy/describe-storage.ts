@@ -25,6 +25,7 @@ export function describeStorage(plan: DeployPlan): readonly string[] {
   return [
     ...describeEmptiedVolumes(plan),
     ...users.flatMap((user) => describeImagePin(user, users, plan)),
+    ...(hasOneNode(plan.spec) ? [] : users.flatMap((user) => describePinnedReplicas(user, plan))),
     ...(keys.length > 0
       ? [`The data of ${nameList(keys)} stays on one node, if one has room. Losing that node stops the application.`]
       : []),
@@ -33,6 +34,20 @@ export function describeStorage(plan: DeployPlan): readonly string[] {
           `Unlike Compose, Swarm does not create ${nameList(binds)}. A task starts only on a node that has the paths that it binds.`,
         ]
       : []),
+  ];
+}
+
+/** More replicas of a pinned service add no fault tolerance. */
+function describePinnedReplicas(
+  { name, hasHome, replicas }: DataUser,
+  { stack, status }: DeployPlan,
+): readonly string[] {
+  const { services = [], volumes = [] } = status?.status ?? {};
+  const before = services.find((service) => service.name === name)?.declared ?? 1;
+  if (!hasHome || replicas <= Math.max(1, before)) return [];
+  const node = volumes.find((volume) => volume.node && volume.users.includes(name))?.node ?? 'one node';
+  return [
+    `All ${replicas} replicas of ${composeKeyOf(name, stack.name)} run on ${node}, which has their volumes. They are all down while that node is.`,
   ];
 }
 

@@ -10,6 +10,7 @@ import { missingBackupsError } from '../../compose/refusals/migration-rules.ts';
 import { createRenderer, describeStackError, type RenderedStack, type Renderer } from '../../compose/render.ts';
 import type { ReleaseRendering } from '../../compose/render-release.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
+import { stackExposureOf } from '../../compose/stack-exposure.ts';
 import { desiredFrom } from '../../compose/stack-file.ts';
 import { withoutClient } from '../../compose/without-client.ts';
 import { withName } from '../../model/commands.ts';
@@ -257,6 +258,7 @@ export function createStacks(options: StacksOptions): StackDeployer {
       updateGaps,
       ...(rendered?.ok &&
         entry && {
+          exposure: stackExposureOf(name, rendered.value.file),
           rollbackGaps: rollbackGapsIn(entry, rendered.value.file),
           versions: versionsOf(ref, name, rendered.value, recorded[name]),
         }),

@@ -1,4 +1,5 @@
 import { ok } from '../../base/result.ts';
+import { exposureNotices } from '../../model/exposure/notices.ts';
 import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import type { Plan } from '../../model/plan.ts';
 import { DELETIONS_WITHIN_MS } from '../../model/policy/deletion-limit.ts';
@@ -10,6 +11,7 @@ import { lastDiskContentsIn } from '../../model/status/last-disk-contents.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { toStoredInfrastructure } from '../../model/status/stored-infrastructure.ts';
 import { describeStep, describeStepPresent, publishedKindOf, type Step, stepKeyOf } from '../../model/step.ts';
+import { nodeLossesOf } from '../../model/swarm/node-loss.ts';
 import { formatValidationError } from '../../model/validation-error.ts';
 import { confirmation } from '../plan/lifecycle/deletion-due.ts';
 import { backupHistoryOf } from './backup-history.ts';
@@ -61,6 +63,8 @@ function statusFileOf(input: StatusInput): StatusFile {
   const counts = withDowntime(withBlockers(diagnosed, input), stacks, input);
   const driftEntries = driftOf(input);
   const ports = portsStatusOf(observed);
+  const infrastructure = observed.infrastructure.ok ? observed.infrastructure.value : null;
+  const swarm = observed.swarm.ok ? observed.swarm.value : null;
   const notices = [
     ...noticesOf(observed, desired, record),
     ...missingRepositoryNotices(observed, desired),
@@ -73,6 +77,9 @@ function statusFileOf(input: StatusInput): StatusFile {
     ...anonymousVolumeNotices(observed, backups),
     ...jobNotices(observed.cluster, jobs),
     ...lostImageNotices(input),
+    ...(desired && swarm
+      ? exposureNotices(desired.spec, swarm, infrastructure?.network?.exposure, observed.stacks)
+      : []),
     ...(input.controllerNotices ?? []),
   ];
   const sites = {
@@ -80,6 +87,7 @@ function statusFileOf(input: StatusInput): StatusFile {
     ...(observed.routes && { routes: [...observed.routes] }),
   };
   const volumes = volumesStatusOf(input);
+  const nodeLoss = swarm && nodeLossesOf(swarm, volumes.volumes ?? []);
   const problems = healthProblemsOf({
     ...counts,
     ...volumes,
@@ -92,7 +100,6 @@ function statusFileOf(input: StatusInput): StatusFile {
   });
   const verdict = evaluateCluster(input, before?.status ?? null, problems);
   const declaredSpec = declared.kind === 'document' ? declared.desired : null;
-  const infrastructure = observed.infrastructure.ok ? observed.infrastructure.value : null;
   // Without a spec, the provider and the spec's location come from the record. Without a readable record, they come
   // from the previous status.
   const fallback = observed.record.ok ? null : (before?.status ?? null);
@@ -142,6 +149,7 @@ function statusFileOf(input: StatusInput): StatusFile {
       ...(jobs.length > 0 ? { jobs } : {}),
       ...(backups.length > 0 ? { backups } : {}),
       ...volumes,
+      ...(nodeLoss && { nodeLoss }),
       ...backupRequestsOf(input),
       ...moveOf(input),
       ...outagesOf(input),

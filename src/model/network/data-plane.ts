@@ -15,6 +15,8 @@ export interface DataPlane {
   readonly flush?: NftablesFlush;
   /** The ports, such as `2377/tcp`, that skep's firewall command has closed to all but `sources`. Omitted without its rules. */
   readonly swarmPortLimit?: { readonly ports: readonly string[]; readonly sources: readonly string[] };
+  /** The host's public IPv4 addresses, if any. */
+  readonly publicAddresses?: readonly string[];
   /** The host's IPv4 routes, except the default route. */
   readonly routes?: readonly IpRoute[];
   /** The packets that reverse path filtering has dropped since the boot. Omitted unless it is strict on an interface. */

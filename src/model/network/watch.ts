@@ -1,3 +1,4 @@
+import type { SwarmExposure } from '../exposure/swarm-exposure.ts';
 import type { SkippedCheck } from '../hosts/skipped-check.ts';
 import type { MachineId, NodeId } from '../ids.ts';
 import type { NetworkFault, PortStatus } from '../network.ts';
@@ -24,6 +25,8 @@ export interface NetworkView {
   readonly isRetrying?: true;
   /** Networks that are running out of addresses, if any. */
   readonly low?: readonly LowNetwork[];
+  /** Omitted if nothing is exposed. */
+  readonly exposure?: SwarmExposure;
   /** The checks that cannot run, by machine. */
   readonly skipped?: Readonly<Record<string, readonly SkippedCheck[]>>;
 }

@@ -1,4 +1,5 @@
 import { stepsOrText } from '../diagnosis.ts';
+import { isExposureMuted } from '../exposure/mutes.ts';
 import { isSwarmWideHold } from '../hold.ts';
 import { DOCUMENT_MISSING } from '../status/pending-deletion.ts';
 import type { ClusterStatus, Notice } from '../status/status.ts';
@@ -32,11 +33,12 @@ export function withoutDismissedAdvice(status: ClusterStatus): ClusterStatus {
 }
 
 const isMuted = ({ reason, subject, notification }: ClusterProblem, { alerts }: ClusterStatus): boolean =>
-  alerts?.mute.some(
+  isExposureMuted(reason, subject?.name, alerts?.mute) ||
+  (alerts?.mute ?? []).some(
     (mute) =>
       (mute.reason === reason || mute.reason === notification?.reason) &&
       (mute.subject === undefined || mute.subject === subject?.name),
-  ) ?? false;
+  );
 
 /** Muting a node or a network fault also mutes the phase Degraded that it causes. */
 function withMutes(problems: readonly ClusterProblem[], status: ClusterStatus): readonly ClusterProblem[] {

@@ -5,6 +5,7 @@ import { backupRequestSchema, backupSchema } from './backup-status.ts';
 import { doneSchema, MAX_RECENT_ACTIONS, upcomingSchema } from './done-and-upcoming.ts';
 import { jobSchema } from './job-status.ts';
 import { diagnosisFields } from './next-steps-schema.ts';
+import { nodeLossSchema } from './node-loss-status.ts';
 import { managersStatusSchema, nodeStatusSchema, poolStatusSchema } from './node-status.ts';
 import { driftSchema, holdSchema, noticeSchema, unreachedSchema } from './problem-status.ts';
 import { serviceStatusSchema } from './service-status.ts';
@@ -222,6 +223,12 @@ const clusterStatus = z.strictObject({
     .array(volumeSchema)
     .optional()
     .describe('One entry for each copy of a volume that skep tracks; if absent: none'),
+  nodeLoss: z
+    .array(nodeLossSchema)
+    .optional()
+    .describe(
+      'The nodes that are a single point of failure for a service; if absent: the swarm is unreachable, has one node, or runs no service',
+    ),
   backups: z.array(backupSchema).optional().describe('Services with data; if absent: the spec does not enable backups'),
   backupRequests: z
     .array(backupRequestSchema)

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { badInput } from '../../base/exit.ts';
+import type { ExposedPort } from '../../model/exposure/port-reach.ts';
 import { appendTo } from '../../spec-files/change-spec.ts';
 import type { DeployDraft } from './deploy-plan.ts';
-import { type ExposedPort, proxyPortsOf } from './exposure.ts';
+import { proxyPortsOf } from './exposure.ts';
 
 /** What `skep deploy` changes in an AWS cluster's spec, so that clients reach the stack's ports and its routes. */
 

@@ -13,6 +13,8 @@ import type { Provider } from '../../providers/provider.ts';
 import type { ClusterDocument } from '../../providers/refs.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { PreviewDeps } from '../preview/deps.ts';
+import { checkServiceExposure } from './swarm/check-exposure.ts';
+import { checkNodeLoss } from './swarm/check-node-loss.ts';
 import { checkRebuild } from './swarm/check-rebuild.ts';
 import { checkSwarm } from './swarm/check-swarm.ts';
 import { withCommandTargets } from './swarm/command-targets.ts';
@@ -45,7 +47,9 @@ export async function diagnoseSwarm(
         cluster === null ? null : (provider.commandLineFor?.(cluster, machine, command) ?? null),
       ),
     );
+    findings.push(...checkNodeLoss(inspection.value.swarm, status?.status.volumes, clock.now()));
     if ('spec' in target) {
+      findings.push(...checkServiceExposure(inspection.value, target.spec));
       const inputs = await readRebuildInputs(target, paths.specs, context);
       findings.push(...checkRebuild(target.spec, inspection.value.swarm.services, status?.status ?? null, inputs));
     }

@@ -1,4 +1,4 @@
-import { resolve, sep } from 'node:path';
+import { dirname, resolve, sep } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import type { PlanFacts } from '../../controller/plan/situation.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -30,6 +30,7 @@ import {
 } from '../../spec-files/spec-files.ts';
 import { declaredAsAbsent } from './absent-spec.ts';
 import type { PreviewDeps } from './deps.ts';
+import { hideLinkedValues } from './hide-linked-values.ts';
 import {
   createLiveSource,
   createSavedSource,
@@ -86,7 +87,7 @@ export async function collectPlans(options: PlanOptions, paths: Paths, deps: Pre
     for (const subject of selected) {
       const merged = saved === null && subject.located ? await options.merge?.(subject.located) : null;
       const plan = await planOne({ ...subject, ...merged }, source, options, deps);
-      if (plan !== null) plans.push(plan);
+      if (plan !== null) plans.push(await withoutLinkedValues(plan, subject.located, paths));
     }
     return { plans, errors: errors };
   } finally {
@@ -155,6 +156,15 @@ async function existingClusterNames({ status }: Paths): Promise<readonly string[
   return fleet.clusters.filter((file) => file.status.phase !== 'Deleted').map((file) => file.metadata.name);
 }
 
+async function withoutLinkedValues(plan: Planned, located: LocatedSpec | null, { specs }: Paths): Promise<Planned> {
+  const { stacks, aws } = located?.document.spec?.spec ?? {};
+  if (!located || !(stacks || aws?.template)) return plan;
+  const { findOutsideLinks } = await import('../../spec-files/outside-links.ts');
+  const { path } = located.file;
+  const links = findOutsideLinks(located, path.startsWith(specs + sep) ? specs : dirname(path));
+  return links ? hideLinkedValues(plan, links) : plan;
+}
+
 async function planOne(
   subject: PlanSubject,
   source: ObservationSource,
@@ -166,6 +176,7 @@ async function planOne(
   const { effectiveSpec } = await import('../../controller/plan/lifecycle/effective-spec.ts');
   const { engineVersionNotices } = await import('../../controller/status/engine-notices.ts');
   const { expand } = await import('../../model/desired.ts');
+  const { declaredExposureWarnings } = await import('../../model/exposure/notices.ts');
   const { plannedCost } = await import('../../model/planned-cost.ts');
   const { compareSpecs, missingEntryWarnings } = await import('./compare-specs.ts');
   const input = await source.observe(subject);
@@ -220,6 +231,7 @@ async function planOne(
       ...(located?.document.warnings ?? deletionWarnings),
       ...stackNoticesOf(observed),
       ...(isSaved && record ? missingEntryWarnings(spec, record.spec) : []),
+      ...(located ? declaredExposureWarnings(spec, observed.stacks ?? []) : []),
       ...(located && spec.spec.engine.version ? describeEngineChanges(engines, spec.spec.engine.version) : []),
     ],
     forecast: {

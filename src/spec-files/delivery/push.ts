@@ -8,6 +8,7 @@ import { type FileSet, type Files, filesOf } from '../../model/installed/file-se
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import type { GitSource } from '../../model/installed/routes.ts';
 import type { Paths } from '../../model/paths.ts';
+import { findOutsideLinks } from '../outside-links.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 import {
   collectClusterFiles,
@@ -154,7 +155,10 @@ async function tryPush(
     );
   const overridden = Object.keys(own).filter((path) => current.git?.files[path] !== undefined);
   const retained = sent.document.spec?.spec.deletionPolicy === 'Retain' ? removed : [];
-  const notes = merge && isMerged ? await describeKept(merge, differing, paths) : [];
+  const notes = [
+    ...(merge && isMerged ? await describeKept(merge, differing, paths) : []),
+    ...(findOutsideLinks(located, paths.specs)?.warnings ?? []),
+  ];
   return { changes, notes, git, overridden: overridden.map(specsPath), retained };
 }
 

@@ -6,6 +6,7 @@ import { capitalizeSentence } from '../hold-card.tsx';
 import { matchFilter } from '../search.ts';
 import { Panel, State, Table } from '../table.tsx';
 import { Time, Timed } from '../time.tsx';
+import { NodeLosses } from './node-loss.tsx';
 
 /** With more nodes than this, the healthy ones are only named. */
 const MAX_LISTED_NODES = 60;
@@ -61,6 +62,7 @@ export const Nodes = ({
           <p>{collapsed.map(({ name }) => name).join(', ')}</p>
         </details>
       )}
+      {filter === '' && <NodeLosses of={status.nodeLoss} />}
     </Panel>
   );
 };

@@ -210,11 +210,13 @@ describe('the network check script', () => {
     ];
     const files = {
       routes: routes.join('\n'),
+      addresses: '2: eth0    inet 203.0.113.2/32 scope global eth0\n3: eth1    inet 10.0.0.2/32 scope global eth1\n',
       '../proc/sys/net/ipv4/ip_forward': '1',
     };
-    const ip = `[ "$*" != '-4 route show' ] || cat /run/routes\n${SERVER.ip}`;
+    const ip = `[ "$*" != '-4 route show' ] || cat /run/routes\n[ "$*" != '-4 -o address show' ] || cat /run/addresses\n${SERVER.ip}`;
     const commands = { ...SERVER, ip, modprobe: '', 'iptables-save': '' };
     expect(ask(files, { ...QUESTION, loadBalancers: [] }, commands).dataPlane).toMatchObject({
+      publicAddresses: ['203.0.113.2'],
       routes: [
         { destination: '10.0.0.0/16', isDirect: false },
         { destination: '10.0.0.1/32', isDirect: true },

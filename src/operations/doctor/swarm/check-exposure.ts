@@ -1,25 +1,20 @@
+import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
-import { isPublic } from '../../../model/hosts/public-address.ts';
+import { isExposureMuted } from '../../../model/exposure/mutes.ts';
+import { exposureNotices } from '../../../model/exposure/notices.ts';
+import { hasOpenSwarmPorts, swarmExposureOf } from '../../../model/exposure/swarm-exposure.ts';
 import type { SwarmInspection } from '../../../model/hosts/swarm-inspection.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import type { SwarmFinding } from './finding.ts';
 
-/**
- * Docker listens on all addresses, so a swarm on a private network is exposed too. A provider's firewall is invisible
- * from the servers, so this recognizes only the rules of its own command.
- */
+/** Also warns about a server whose rules could not be read. */
 export function checkExposure({ swarm: { members, init }, servers }: SwarmInspection): readonly SwarmFinding[] {
   const addresses = members.flatMap(({ address }) => address ?? []);
   const port = init.dataPathPort || 4789;
-  const swarmPorts = ['2377/tcp', '7946/tcp', '7946/udp', `${port}/udp`];
   const exposed = members.flatMap(({ id, hostname, address }) => {
     const { addresses: own = [], network } = servers.find(({ node }) => node === id) ?? {};
     const limit = network?.dataPlane?.swarmPortLimit;
-    // The address of a removed server may belong to somebody else by now.
-    const isLimited =
-      limit?.sources.every((source) => addresses.includes(source)) &&
-      swarmPorts.every((each) => limit.ports.includes(each));
-    return !isLimited && [...own, ...(address ? [address] : [])].some(isPublic) ? hostname : [];
+    return hasOpenSwarmPorts([own, address ?? []].flat(), limit, addresses, port) ? hostname : [];
   });
   if (exposed.length === 0) return [];
   return [
@@ -36,4 +31,23 @@ export function checkExposure({ swarm: { members, init }, servers }: SwarmInspec
       ],
     },
   ];
+}
+
+/** Published databases and unencrypted traffic, as the status of a managed cluster reports them. */
+export function checkServiceExposure(
+  { swarm, networks, servers }: SwarmInspection,
+  cluster: ClusterSpec,
+): readonly SwarmFinding[] {
+  const findings = new Map(servers.flatMap(({ node, network }) => (network ? [[node, network] as const] : [])));
+  return exposureNotices(cluster, swarm, swarmExposureOf(networks, findings))
+    .filter(
+      ({ kind, subject }) =>
+        kind !== 'SwarmPortsOpen' && !isExposureMuted(kind, subject?.name, cluster.spec.alerts?.mute),
+    )
+    .map(({ what, cure }) => ({
+      check: 'network',
+      level: 'warning',
+      saw: what,
+      remediations: [{ description: cure }],
+    }));
 }

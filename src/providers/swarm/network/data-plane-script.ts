@@ -34,6 +34,7 @@ host_state() {
       modprobe --show-depends ip_vs | tail -n 1 | sed -n 's/^insmod .*/ipvs-loadable/p'
     fi
     ip -4 route show | head -n 500 | sed 's/^/route /'
+    ip -4 -o address show | awk '$3 == "inet" && $2 !~ /^(docker|br-)/ { print "own-address", $4 }'
     ! has ipvsadm || echo ipvsadm
     reverse_path_drops
     host_rules

@@ -1,3 +1,4 @@
+import { isPublic } from '../../../model/hosts/public-address.ts';
 import {
   type DataPlane,
   type HostFirewall,
@@ -33,6 +34,7 @@ export function parseDataPlane(
   if (forward === undefined) return undefined;
   const flush = parseFlush(host);
   const swarmPortLimit = parseSwarmPortLimit(host);
+  const publicAddresses = captures(host, /^own-address ([\d.]+)/).filter(isPublic);
   const routes = captures(host, /^route (\d.*)$/).map(parseRoute);
   const [reversePathDrops] = captures(host, /^reverse-path-drops (\d+)$/).map(Number);
   return {
@@ -44,6 +46,7 @@ export function parseDataPlane(
     ...(host.includes('rules-read') && { firewall: parseFirewall(host) }),
     ...(flush && { flush }),
     ...(swarmPortLimit && { swarmPortLimit }),
+    ...(publicAddresses.length > 0 && { publicAddresses }),
     ...(routes.length > 0 && { routes }),
     ...(reversePathDrops !== undefined && { reversePathDrops }),
     loadBalancers: networks.flatMap((network): readonly LoadBalancer[] => {

@@ -1,0 +1,58 @@
+import { dirname, resolve } from 'node:path';
+import { isOutsideLink, outsideLinkWarning } from '../base/outside-link.ts';
+import { readWithin } from '../base/read-within.ts';
+import { referencedFilesOf } from './secret-files.ts';
+import type { LocatedSpec } from './spec-files.ts';
+
+/**
+ * A pull request can link a stack's file to any file of the runner, and a pipeline posts the plan. `format: Compose` refuses
+ * such a link. Other files may use one on purpose, so they get a warning, and their values are hidden.
+ */
+export interface OutsideLinks {
+  readonly warnings: readonly string[];
+  redact(text: string): string;
+  /** `warnings`, and then the others, redacted. A rendered stack has the same warnings for its own links. */
+  addTo(others: readonly string[]): readonly string[];
+}
+
+/** A shorter word occurs in ordinary text. */
+const MIN_HIDDEN_LENGTH = 4;
+/** Docker's YAML errors quote this many characters of a longer value. */
+const QUOTED_LENGTH = 7;
+
+/** Null if the spec refers to no such link. @param root the directory that must contain the files */
+export function findOutsideLinks(located: LocatedSpec, root: string): OutsideLinks | null {
+  const { file, document } = located;
+  const read = (path: string): string => {
+    const text = readWithin(root, file.path, path);
+    return text.ok ? text.value : '';
+  };
+  const { aws, stacks = [] } = document.spec?.spec ?? {};
+  const links = [
+    ...referencedFilesOf(located, read, () => ({ kind: 'missing' })),
+    ...(aws?.template?.file ? [resolve(dirname(file.path), aws.template.file)] : []),
+  ].filter((path) => isOutsideLink(root, path));
+  if (links.length === 0) return null;
+  const names = [document.name, ...stacks.map(({ name }) => name)];
+  const hidden = [...new Set(links.flatMap((path) => valuesIn(read(path))))]
+    .filter((value) => value.length >= MIN_HIDDEN_LENGTH && !names.includes(value))
+    .sort((a, b) => b.length - a.length);
+  const warnings = links.map((path) => outsideLinkWarning(root, path));
+  const redact = (text: string): string => hidden.reduce((rest, value) => rest.replaceAll(value, '***'), text);
+  const isRepeated = (text: string): boolean => warnings.some((warning) => text.endsWith(warning));
+  return {
+    warnings,
+    redact,
+    addTo: (others) => [...warnings, ...others.filter((text) => !isRepeated(text)).map(redact)],
+  };
+}
+
+/** What follows the key of each line. Docker splits values into words, such as an image at its colon, so those count too. */
+const valuesIn = (text: string): readonly string[] =>
+  text.split(/\r?\n|\0/).flatMap((line) => {
+    if (/^\s*#/.test(line)) return [];
+    const value = line.replace(/^\s*(export |- )?[\w.-]+\s*(=(?!=*$)|:(\s|$))/, '').trim();
+    const unquoted = value.replace(/^(["'])(.*)\1$/, '$2');
+    const quoted = line.trim().length > QUOTED_LENGTH ? [line.trim(), unquoted] : [];
+    return [unquoted, ...value.split(/[^\p{L}\p{N}]+/u), ...quoted.map((long) => `${long.slice(0, QUOTED_LENGTH)}...`)];
+  });

@@ -1,0 +1,58 @@
+import { symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { aProject, specOf } from '../support/compose-project.ts';
+import { aProjectWithController } from '../support/deploy-controller.ts';
+
+it.each([[['validate']], [['plan', '--observed', 'status']]])(
+  'skep %j warns about a published database',
+  async (argv) => {
+    const hosts = 'provider: hosts\n  hosts: {machines: [{name: s1, pool: managers, ssh: s1}]}';
+    const { put, run } = await aProjectWithController();
+    await put('clusters', {
+      'live.yaml': `${specOf('live', hosts)}  stacks: [{name: shop, format: Compose, compose: [stacks/a.yaml]}]\n`,
+      'stacks/a.yaml': 'services: {cache: {image: redis, ports: ["6379:6379"]}}',
+    });
+    expect(await run(...argv)).toEqual({ code: 0, output: expect.stringContaining('shop_cache publishes port 6379') });
+  },
+);
+
+describe('a link that leaves the checkout', () => {
+  const SPEC = `${specOf('demo')}  stacks: [{name: shop, compose: [stacks/a.yaml], env: stacks/a.env}]\n`;
+  const WARNING = 'stacks/a.env is a symbolic link';
+
+  it('gets a warning, shows no value in a plan, and keeps working', async () => {
+    const { put, path, harness, run, reconcile, stack } = await aProjectWithController({}, '0.1');
+    await put('.', { 'runner.env': 'NOTE="swordfish"\n' });
+    await put('clusters', { 'prod.yaml': SPEC, 'stacks/a.yaml': 'services: {web: {image: "web:1"}}' });
+    await symlink(join(harness.dir, 'runner.env'), path('stacks/a.env'));
+    await reconcile(12);
+    expect(stack('shop')).toMatchObject({ state: 'Healthy', notices: [expect.stringContaining(WARNING)] });
+
+    await put('clusters', { 'stacks/a.yaml': 'services: {web: {image: "web:v$NOTE"}}' });
+    for (const format of ['text', 'markdown', 'json']) {
+      const { code, output } = await run('plan', '--observed', 'status', '-o', format);
+      expect([code, output.split(WARNING).length], output).toEqual([0, 2]);
+      expect(output).toContain('web:v');
+      expect(output).not.toContain('swordfish');
+    }
+  });
+
+  it.each([
+    ['app/a.env', false],
+    ['.git/config', true],
+  ])('is judged by the repository: %s', async (target, isOutside) => {
+    const { put, path, harness, output } = await aProject({}, SPEC);
+    await put('.', { '.git/HEAD': '', [target]: 'A=1', 'clusters/stacks/a.yaml': 'services: {web: {image: web}}' });
+    await symlink(join(harness.dir, target), path('stacks/a.env'));
+    expect([await harness.run('validate'), output().includes(WARNING)]).toEqual([0, isOutside]);
+  });
+
+  it('is not quoted in an error', async () => {
+    const { put, path, harness, output } = await aProject({}, SPEC);
+    await put('.', { token: 'services: {web: {image: web, ports: [swordfish]}}', 'clusters/stacks/a.env': '' });
+    await symlink(join(harness.dir, 'token'), path('stacks/a.yaml'));
+    expect(await harness.run('validate')).toBe(2);
+    expect(output()).not.toContain('swordfi');
+  });
+});

@@ -1,0 +1,84 @@
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { stackExposureOf } from '../../src/compose/stack-exposure.ts';
+import { exposureMuteOf } from '../../src/model/exposure/mutes.ts';
+import { declaredExposureWarnings, exposureNotices } from '../../src/model/exposure/notices.ts';
+import { swarmExposureOf } from '../../src/model/exposure/swarm-exposure.ts';
+import { noFindings } from '../../src/model/network.ts';
+import { affectsHealth, catalogRowOf } from '../../src/model/problems/catalog.ts';
+import { withoutDismissedAdvice } from '../../src/model/problems/collect.ts';
+import { aStatus } from '../cli/support/status-builder.ts';
+import { someNetworks } from '../support/network/networks.ts';
+import { aMember, aService, aSpec, aSwarm } from '../support/planner/builders.ts';
+
+function hostsAt(prefix: string, mute: readonly object[] = []) {
+  const machines = [1, 2, 3].map((i) => ({ name: `s${i}`, pool: 'managers', ssh: `s${i}`, address: `${prefix}.${i}` }));
+  return aSpec({ managers: 3, spec: { provider: 'hosts', hosts: { machines }, alerts: { mute } } });
+}
+const CACHE = { image: 'redis', ports: [{ published: 16_379, target: 6379 }] };
+const stacksWith = (networks = {}) => [{ exposure: stackExposureOf('shop', { services: { cache: CACHE }, networks }) }];
+
+describe('the notices about exposure', () => {
+  const member = aMember('s1');
+  const services = [
+    aService('shop_cache', { ports: ['16379/tcp'] }),
+    aService('other', { image: 'postgres:17', hostPorts: ['15432/tcp'] }),
+    aService('shop_web', { ports: ['80/tcp'] }),
+  ];
+  const probed = { openServers: [member.id], unencryptedNetworks: ['shop_default'] };
+  const all = () => [
+    ...exposureNotices(hostsAt('203.0.113'), aSwarm({ members: [member], services }), probed, stacksWith()),
+  ];
+  const shownWith = (mute: { reason: string }) =>
+    withoutDismissedAdvice(aStatus('demo', { notices: all(), alerts: { delayMs: 1, mute: [mute] } }).status).notices;
+
+  it('neither notify nor change the health', () => {
+    const names = all().map(({ kind, subject }) => subject?.name ?? kind);
+    expect(names).toEqual(['SwarmPortsOpen', 'shop_cache', 'other', 'OverlayUnencrypted']);
+    for (const { kind } of all()) expect([catalogRowOf(kind).alert, affectsHealth(kind)]).toEqual(['never', false]);
+  });
+
+  it.each([0, 1, 2, 3])(
+    'are dismissed one by one with their printed mute, whose reason skep 0.11 knows: %i',
+    (index) => {
+      const mute = parse(/\{reason.*?\}/.exec(all()[index]?.cure ?? '')?.[0] ?? '');
+      expect(mute.reason).toBe('SpecWarning');
+      expect(shownWith(mute)).toEqual(all().toSpliced(index, 1));
+    },
+  );
+
+  it('stay if all spec warnings are muted', () => expect(shownWith({ reason: 'SpecWarning' })).toEqual(all()));
+});
+
+describe('the files alone', () => {
+  const DATABASE = expect.stringContaining(exposureMuteOf('DatabasePublished', 'shop_cache'));
+
+  it('reveal a published database, and cleartext between public addresses', () =>
+    expect(declaredExposureWarnings(hostsAt('203.0.113'), stacksWith())).toEqual([
+      DATABASE,
+      expect.stringContaining('shop_default'),
+    ]));
+
+  it('reveal no cleartext on a private or an encrypted network', () => {
+    const encrypted = stacksWith({ default: { driver_opts: { encrypted: '' } } });
+    expect(declaredExposureWarnings(hostsAt('10.0.0'), stacksWith())).toEqual([DATABASE]);
+    expect(declaredExposureWarnings(hostsAt('203.0.113'), encrypted)).toEqual([DATABASE]);
+  });
+
+  it('reveal nothing that the spec mutes', () => {
+    const cluster = hostsAt('10.0.0', [{ reason: 'SpecWarning', subject: 'DatabasePublished' }]);
+    expect(declaredExposureWarnings(cluster, stacksWith())).toEqual([]);
+  });
+});
+
+it.each([
+  [null, ['plain']],
+  ['10.0.0.1', undefined],
+])('the probes judge cleartext by the data path address %s', (dataAddress, expected) => {
+  const swarm = someNetworks(['m1', 'w1'], ['w1']);
+  const servers = swarm.servers.map((server) => ({ ...server, address: '203.0.113.1' }));
+  const network = { id: 'a', name: 'plain', size: null, used: { services: 1, tasks: 1, servers: 1 } };
+  const networks = [network, { ...network, isEncrypted: true }, { ...network, isIngress: true }] as const;
+  const findings = new Map(servers.map(({ id }) => [id, { ...noFindings('busy'), dataAddress }]));
+  expect(swarmExposureOf({ ...swarm, servers, networks }, findings)?.unencryptedNetworks).toEqual(expected);
+});
