@@ -1,3 +1,4 @@
+import { withImageLabels } from '../model/image-names.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
 import { type Branch, branch } from './branch.ts';
 import { ago, span } from './time.ts';
@@ -62,7 +63,15 @@ export function activityBranches(status: ClusterStatus, now: number): Branch[] {
   const [last] = recentActivities(status);
   const next = upcomingActivities(status, now).map(({ at, what }) => `${what} in ${span(now, at)}`);
   return [
-    ...(last ? [branch('', 'last:', `${last.what}${last.why && ` (${last.why})`}, ${ago(last.at, now)}`)] : []),
+    ...(last
+      ? [
+          branch(
+            '',
+            'last:',
+            `${last.what}${last.why && ` (${withImageLabels(last.why, status.imageLabels)})`}, ${ago(last.at, now)}`,
+          ),
+        ]
+      : []),
     ...(next.length > 0 ? [branch('', 'next:', next.join('; '))] : []),
   ];
 }

@@ -53,7 +53,10 @@ async function diagnoseService(cluster: string, service: string, paths: Paths, c
   const { stdout, env, clock, signal } = context;
   return withService({ cluster, service, paths }, context, async (details, access) => {
     // A withdrawn task that never became healthy has the output of its health check instead.
-    const failedTask = details.failingTask ?? (details.withdrawnTask?.state === 'failed' && details.withdrawnTask);
+    const failedTask =
+      details.failingTask ??
+      details.respondingTask ??
+      (details.withdrawnTask?.state === 'failed' && details.withdrawnTask);
     const raw = failedTask
       ? await readFailureOutput(access, failedTask, signal)
       : { lines: [], hint: null, healthCheckOutput: await readStartingOutput(access, details, signal) };

@@ -115,7 +115,8 @@ export function describeSecretResults(plan: DeployPlan): readonly string[] {
     : '';
   const advice = `The secrets of ${project.name} are in no backup. To save a copy${previous}: ${SKEP.saveSecrets(request.cluster, project.name)}`;
   return [
-    ...describeKeptSecrets(plan),
+    // An operator who was asked has seen this in the plan.
+    ...(request.isPrompted ? [] : describeKeptSecrets(plan)),
     ...(changed.length > 0 ? [advice] : []),
     ...(defaultEnvWarning ? [`Warning: ${defaultEnvWarning}.`] : []),
   ];

@@ -1,6 +1,7 @@
 import { composeKeyOf } from '../../model/compose-key.ts';
 import { describeImage } from '../../model/image-names.ts';
 import { restingReplicasOf } from '../../model/service/recycling.ts';
+import { failedServicesOf } from '../../model/status/failed-release.ts';
 import type { ServiceStatus } from '../../model/status/service-status.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -37,13 +38,7 @@ export function serviceResultsOf(
   const { desired } = plan.rendered;
   // With another hash, the failures belong to other files.
   const stack = stacks.find(({ name, hash }) => name === plan.stack.name && hash === desired.hash);
-  // After a rollback of the whole stack, only the history has the services of the failed deployment.
-  const undone =
-    stack?.rollback && deployments.find((entry) => entry.stack === stack.name && entry.hash === stack.hash);
-  const failed = [
-    ...(stack?.deployment?.services ?? undone?.services ?? []).flatMap(({ name, failure }) => (failure ? name : [])),
-    ...(stack?.rollback?.cancelSteps ?? []).flatMap(({ service, hasFailed }) => (hasFailed ? service : [])),
-  ];
+  const failed = stack ? failedServicesOf(stack, deployments) : [];
   const before = versionsIn(plan.status);
   const after = versionsIn(file);
   const planned = (preview?.changes ?? []).map(({ service }) => `${plan.stack.name}_${service}`);
@@ -77,7 +72,7 @@ const versionsIn = (file: StatusFile | null) =>
   new Map((observedServices(file) ?? []).map(({ name, labels }) => [name, labels[LABEL.deployed]]));
 
 /** Whether a service that should keep running lacks tasks, or keeps losing them. */
-export const isFailing = (live: ServiceStatus | undefined): boolean =>
+const isFailing = (live: ServiceStatus | undefined): boolean =>
   live !== undefined && !live.job && (live.running < (live.declared ?? 0) || live.cause !== undefined);
 
 /** One line for each service. Those that need attention come last, next to the advice. */

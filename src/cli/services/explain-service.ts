@@ -34,7 +34,7 @@ export function explainService(
   labels?: ImageLabels,
 ): readonly string[] {
   const { name, health, running, desired, update, cause, tasks, unavailable } = details;
-  const failingTask = details.failingTask ?? details.withdrawnTask;
+  const failingTask = details.failingTask ?? details.respondingTask ?? details.withdrawnTask;
   const { now, paint } = layout;
   const { sign, tone } = SERVICE_STYLE[health];
   const counts = desired === null || health === 'Missing' ? '' : `  ${running} of ${desired} tasks running`;
@@ -80,9 +80,15 @@ function stackFields({ stack, cause, health }: ServiceDetails): readonly Field[]
   return [[isUnhealthy(health) ? 'Cause' : 'Stack', `stack ${stack.name} is ${stack.state}: ${stack.because}`]];
 }
 
-function excerptLines({ name, node, changedAt }: TaskDetail, { lines }: FailureOutput, now: number): readonly string[] {
+function excerptLines(
+  { name, node, state, changedAt }: TaskDetail,
+  { lines }: FailureOutput,
+  now: number,
+): readonly string[] {
   if (lines.length === 0) return [];
-  const title = printable(`Last log lines of ${name} on ${node}, which exited ${ago(changedAt, now)}:`);
+  const title = printable(
+    `Last log lines of ${name} on ${node}, which ${state === 'running' ? 'started' : 'exited'} ${ago(changedAt, now)}:`,
+  );
   return [title, ...lines.map(({ stream, text }) => (stream === 'skep' ? `  (${text})` : `  ${text}`))];
 }
 

@@ -2,6 +2,7 @@ import { authorshipOf } from '../../model/authorship.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { JobRunStatus } from '../../model/jobs/job-runs.ts';
 import type { StackRecord } from '../../model/stack-record.ts';
+import { withFirstStep } from '../../model/status/failed-release.ts';
 import type { RollbackTarget } from '../../model/status/rollback-status.ts';
 import type { ClusterStatus, Condition } from '../../model/status/status.ts';
 import { declaredServicesOf } from './services.ts';
@@ -34,6 +35,22 @@ export function stacksOf(input: StatusInput): Stacks {
     };
   });
 }
+
+/** Puts the best step first for each stack that this reconciliation has evaluated. That needs the services' causes. */
+export const withFirstSteps = (
+  stacks: Stacks,
+  { services }: Pick<ClusterStatus, 'services'>,
+  { plan, observed, before }: StatusInput,
+): Stacks =>
+  stacks.map((stack) =>
+    plan.stacks?.some(({ name, isUnseen }) => name === stack.name && !isUnseen)
+      ? withFirstStep(observed.cluster, stack, {
+          services,
+          deployments: before?.status.deployments,
+          httpChecks: [...(observed.httpChecks ?? [])],
+        })
+      : stack,
+  );
 
 function releaseOf(
   stack: string,

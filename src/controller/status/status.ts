@@ -35,7 +35,7 @@ import { moveOf } from './move.ts';
 import { noticesOf } from './notices.ts';
 import { portsStatusOf } from './ports.ts';
 import { withRetainedCauses } from './services.ts';
-import { stacksOf } from './stacks.ts';
+import { stacksOf, withFirstSteps } from './stacks.ts';
 import type { StatusInput } from './status-input.ts';
 import { taskHistoryOf } from './task-history.ts';
 import { statusWhileThrottled } from './throttled.ts';
@@ -55,12 +55,13 @@ export function makeStatus(input: StatusInput): StatusFile {
 
 function statusFileOf(input: StatusInput): StatusFile {
   const { declared, observed, record, desired, before } = input;
-  const stacks = stacksOf(input);
+  const planned = stacksOf(input);
   const backups = backupsOf(input);
   const jobs = jobsOf(input);
   const observedCounts = observedCountsOf(desired, observed, before?.status ?? null);
-  const diagnosed = withRetainedCauses(withoutStartupCrashes(observedCounts, input), stacks, input);
-  const counts = withDowntime(withBlockers(diagnosed, input), stacks, input);
+  const diagnosed = withRetainedCauses(withoutStartupCrashes(observedCounts, input), planned, input);
+  const counts = withDowntime(withBlockers(diagnosed, input), planned, input);
+  const stacks = withFirstSteps(planned, counts, input);
   const driftEntries = driftOf(input);
   const ports = portsStatusOf(observed);
   const infrastructure = observed.infrastructure.ok ? observed.infrastructure.value : null;

@@ -69,7 +69,7 @@ export function formatMemory(bytes: number): string {
   return `${amount < 10 ? Number(amount.toFixed(1)) : Math.round(amount)} ${unit}`;
 }
 
-const diagnoseOomKill = ({ memoryLimitBytes }: TaskFailure): Cause =>
+export const diagnoseOomKill = ({ memoryLimitBytes }: Pick<TaskFailure, 'memoryLimitBytes'>): Cause =>
   memoryLimitBytes === null
     ? cause(
         'OutOfMemory',

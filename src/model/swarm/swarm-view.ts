@@ -226,7 +226,12 @@ export interface StackFacts {
    * At the same times: since when a new task has been waiting for its health check, by its node's clock, and the ports
    * on which all such tasks are known to listen. Agents report no ports.
    */
-  readonly starting?: { readonly since: number; readonly ports: readonly number[] };
+  readonly starting?: {
+    readonly since: number;
+    readonly ports: readonly number[];
+    /** Set if the kernel has killed a process of such a task. */
+    readonly oomKill?: Pick<TaskFailure, 'memoryLimitBytes'>;
+  };
   /** True: the last update changed the endpoint, and Docker kept a task that has the old one. See `stale-endpoint.ts`. */
   readonly hasStalePorts?: true;
   /** True: the rollback was requested with `docker service rollback`, and was not Docker's own decision. */

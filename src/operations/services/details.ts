@@ -17,6 +17,7 @@ import {
 } from '../../model/service/inspection.ts';
 import { planRestart } from '../../model/service/restart.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
+import { failedServicesOf } from '../../model/status/failed-release.ts';
 import type { ServiceChange } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { withdrawnServicesOf } from '../../model/status/withdrawn-services.ts';
@@ -40,6 +41,8 @@ export interface ServiceDetails {
   readonly failingTask: TaskDetail | null;
   /** The last task that failed in a version which skep has withdrawn or rolled back. */
   readonly withdrawnTask?: TaskDetail;
+  /** A running task of a version that has failed an HTTP check. */
+  readonly respondingTask?: TaskDetail;
   readonly image: {
     /** Null if skep does not manage the service's stack. */
     readonly declared: string | null;
@@ -150,7 +153,16 @@ function liveDetails(
   };
   const isJob = service.mode.endsWith('-job');
   const { downtime, isHanging = false, blockedBy } = status.services?.find(({ name }) => name === service.name) ?? {};
-  const hasFailure = failingTask !== null || isHanging || (!isJob && (update === 'paused' || update === 'rolled-back'));
+  const failsCheck = status.stacks?.some(
+    (stack) =>
+      stack.state !== 'Healthy' &&
+      !withdrawnServicesOf(stack).includes(service.name) &&
+      stack.deployment?.services?.some(
+        ({ name, failure }) => name === service.name && failure === 'CheckFailed' && !isJob,
+      ),
+  );
+  const hasFailure =
+    failingTask !== null || isHanging || failsCheck || (!isJob && (update === 'paused' || update === 'rolled-back'));
   const isUpdating = downtime === 'planned' || (service.updating && (downtime !== 'overdue' || counts.running > 0));
   const idleCause = counts.running === 0 ? (idleCauseOf(inspection, clock.now()) ?? stopped) : null;
   const cause = failingTask ? diagnose(failingTask, nodes) : (idleCause ?? (isHanging ? HANGING : null));
@@ -159,7 +171,9 @@ function liveDetails(
   const isWithdrawn = status.stacks?.some(
     (stack) =>
       withdrawnServicesOf(stack).includes(service.name) ||
-      stack.rollback?.cancelSteps?.some((step) => step.service === service.name && step.hasFailed),
+      (stack.rollback &&
+        (stack.rollback.services?.includes(service.name) ?? true) &&
+        failedServicesOf(stack, status.deployments).includes(service.name)),
   );
   const ofOtherVersions = isWithdrawn ? exited.filter(({ isCurrentSpec }) => !isCurrentSpec) : [];
   // Docker also retains the tasks of earlier releases, and stops the newest task before that has failed.
@@ -172,6 +186,7 @@ function liveDetails(
     update,
     cause: cause && blockedCause(cause, blockedBy),
     failingTask,
+    ...(failsCheck && serving[0] && { respondingTask: serving[0] }),
     ...(withdrawnTask && { withdrawnTask }),
     image: {
       declared: known.image.declared,

@@ -5,14 +5,20 @@ import type { Machine } from '../../model/observed.ts';
 import { MIN_PATIENCE_MS } from '../../model/stack.ts';
 import { changesEndpoint, isRetainedTask } from '../../model/swarm/stale-endpoint.ts';
 import type { StackFacts } from '../../model/swarm/swarm-view.ts';
-import type { ApiService, ApiTask } from './api.ts';
+import type { ApiContainer, ApiService, ApiTask } from './api.ts';
 import { comparableTaskSpec } from './job-facts.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 
 /** The progress of an update. Docker reports a task as `starting` until its health check has passed. */
 
-/** The ports on which a starting task listens. Undefined until its node has reported them. */
-export type ReadPorts = (task: ApiTask) => readonly number[] | undefined;
+/** What only its node knows about a starting task. A field is omitted until the node has reported it. */
+interface StartingTask {
+  /** The ports on which it listens. */
+  ports?: readonly number[];
+  /** The kernel has killed one of its processes, although the task has not exited. */
+  oomKilled?: true;
+}
+export type ReadPorts = (task: ApiTask) => Readonly<StartingTask> | undefined;
 
 /** @param tasks the desired tasks */
 export function updateFactsOf(
@@ -32,10 +38,13 @@ export function updateFactsOf(
   const running = inState('running');
   const starting = inState('starting').filter(isNew);
   const since = Math.min(...starting.map(({ Status }) => Date.parse(Status.Timestamp)));
-  const [first, ...others] = starting.map((task) => readPorts?.(task) ?? []);
+  const reports = starting.map((task) => readPorts?.(task) ?? {});
+  const [first, ...others] = reports.map((report) => report.ports ?? []);
+  const memoryLimitBytes = starting[0]?.Spec?.Resources?.Limits?.MemoryBytes || null;
+  const kill = reports.some(({ oomKilled }) => oomKilled) && { oomKill: { memoryLimitBytes } };
   const ports = first?.filter((port) => others.every((more) => more.includes(port)));
   return {
-    ...(ports && { starting: { since, ports } }),
+    ...(ports && { starting: { since, ports, ...kill } }),
     ...(running.length > 0 && !running.some(isNew) && { runsOnlyOldTasks: true }),
   };
 }
@@ -50,7 +59,7 @@ const RESOLVER_ADDRESS = '127.0.0.11';
 
 /** Probes in the background, because a busy node may need longer to start a process than an observation may take. */
 export function createPortsReader({ engineOf, clock }: Pick<SwarmOptions, 'engineOf' | 'clock'>) {
-  const probes = new Map<string, { dueAt: number; ports?: readonly number[] }>();
+  const probes = new Map<string, StartingTask & { dueAt: number }>();
 
   return (cluster: ClusterName, machines: readonly Machine[]): ReadPorts =>
     ({ ID, NodeID, Status }) => {
@@ -60,13 +69,20 @@ export function createPortsReader({ engineOf, clock }: Pick<SwarmOptions, 'engin
       const probe = probes.get(ID) ?? { dueAt: 0 };
       probes.set(ID, probe);
       for (const id of [...probes.keys()].slice(0, -MAX_CACHED_TASKS)) probes.delete(id);
-      if (clock.monotonic() < probe.dueAt) return probe.ports;
+      if (clock.monotonic() < probe.dueAt) return probe;
       probe.dueAt = clock.monotonic() + PROBE_INTERVAL_MS;
       withTimeout(clock, PROBE_TIMEOUT_MS, new AbortController().signal, async (signal) => {
-        const listeners = await readListeners(engineOf(cluster, machine.id), container, signal);
+        const engine = engineOf(cluster, machine.id);
+        // This comes first, because a container without free memory may be unable to run another process.
+        const inspected = await engine.call<Partial<ApiContainer>>(
+          { method: 'GET', path: `/containers/${container}/json` },
+          signal,
+        );
+        if (inspected.State?.OOMKilled) probe.oomKilled = true;
+        const listeners = await readListeners(engine, container, signal);
         if (listeners)
           probe.ports = listeners.flatMap(({ address, port }) => (address === RESOLVER_ADDRESS ? [] : port));
       }).catch(() => {}); // the ports stay unknown
-      return probe.ports;
+      return probe;
     };
 }

@@ -62,6 +62,26 @@ describe('the last lines of skep deploy', () => {
     ]);
   });
 
+  it("have the log of each failed service, and name production's own .env once", async () => {
+    const { ana, reconcile } = await aReleasedTeam(composeOf(0));
+    const { services } = JSON.parse(composeOf(1, { web: FAILS })['compose.yaml']);
+    await reconcile(5);
+    await ana.commit('Crash', {
+      'compose.yaml': JSON.stringify({
+        name: 'shop',
+        services: { ...services, worker: { ...services.worker, ...FAILS } },
+      }),
+      '.env': 'STRIPE_KEY=mine\n',
+    });
+    const { output } = await ana.deploy({ isTerminal: true, answers: ['n', 'y'] });
+    expect(output.match(/Production keeps its|log of \w+:|Next: correct [\w ]+/g), output).toEqual([
+      'Production keeps its',
+      'log of shop_web:',
+      'log of shop_worker:',
+      'Next: correct web and worker',
+    ]);
+  });
+
   it('are at most 12 on a terminal, apart from the build and the changes, for seven services and three routes', async () => {
     function filesOf(code: number) {
       const app = { build: { context: '.', args: { CODE: `${code}` } } };

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { withSlowStarts } from '../../../src/controller/plan/stacks/health/slow-starts.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Machine } from '../../../src/model/observed.ts';
 import type { ApiService, ApiTask } from '../../../src/providers/swarm/api.ts';
@@ -38,7 +39,9 @@ describe('an update', () => {
 
   it('listens on a port only if every starting task does', () => {
     const tasks = [taskOf('web:2', 'starting', 1), taskOf('web:2', 'starting', 2)];
-    const facts = updateFactsOf(serviceIn('updating'), tasks, (task) => (task === tasks[0] ? [80, 9000] : [9000]));
+    const facts = updateFactsOf(serviceIn('updating'), tasks, (task) => ({
+      ports: task === tasks[0] ? [80, 9000] : [9000],
+    }));
     expect(facts.starting?.ports).toEqual([9000]);
   });
 });
@@ -51,6 +54,29 @@ it("the ports of a task are read once it has been starting for a while, without 
   const task = taskOf('web:2', 'starting', clock.now());
   read(task);
   await clock.step(15_000);
-  expect(read(task)).toBeUndefined();
-  await expect.poll(() => read(task)).toEqual([8080]);
+  expect(read(task)?.ports).toBeUndefined();
+  await expect.poll(() => read(task)?.ports).toEqual([8080]);
+});
+
+it('a slow start is reported as an out-of-memory kill, with the limit, if a child process was killed', async () => {
+  const clock = createFakeClock();
+  const engine = Object.assign(engineWithSockets(''), { call: async () => ({ State: { OOMKilled: true } }) });
+  const machines = [{ id: 'w1', engine: { nodeId: 'n1' } }] as unknown as Machine[];
+  const read = createPortsReader({ engineOf: () => engine, clock })('prod' as ClusterName, machines);
+  const started = taskOf('web:2', 'starting', clock.now());
+  const task = { ...started, Spec: { ...started.Spec, Resources: { Limits: { MemoryBytes: 2 ** 26 } } } };
+  const service = { ...serviceIn('updating'), Spec: { TaskTemplate: task.Spec } } as ApiService;
+  await clock.step(30_000);
+  await expect.poll(() => read(task)?.oomKilled).toBe(true);
+  const stack = {
+    declared: { edition: 2 },
+    desired: { services: [{ name: 'web', hash: '2', startup: { patienceMs: 30_000 } }] },
+    liveServices: [{ name: 'web', labels: { 'skep.deployed': '2' }, deployment: updateFactsOf(service, [task], read) }],
+    situation: { now: clock.now() },
+  };
+  const nextRecord = { releases: [{ services: { web: '1' } }] } as never;
+  expect(withSlowStarts(stack as never, { state: 'Deploying', cause: '', nextRecord })).toMatchObject({
+    cause: expect.stringMatching(/out of memory.*64 MiB/),
+    nextSteps: [{ text: expect.stringContaining('limits.memory') }],
+  });
 });

@@ -1,6 +1,7 @@
 import { describeDuration, durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../../model/commands.ts';
 import { commandStep, diagnosed, withDetails, withNextSteps } from '../../../../model/diagnosis.ts';
+import { diagnoseOomKill } from '../../../../model/service/diagnosis.ts';
 import type { DesiredService } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
@@ -25,7 +26,13 @@ function startingUpdatesOf(stack: StackSituation, record: StackRecord | undefine
     if (!starting || !isUpdate(declared, service)) return [];
     // The node's clock may be behind.
     const elapsedMs = stack.situation.now - Math.max(starting.since, record?.at ?? 0);
-    return { ...declared.startup, name: declared.name, elapsedMs, listening: starting.ports };
+    return {
+      ...declared.startup,
+      name: declared.name,
+      elapsedMs,
+      listening: starting.ports,
+      kill: starting.oomKill && diagnoseOomKill(starting.oomKill),
+    };
   });
 }
 
@@ -42,16 +49,15 @@ export function withSlowStarts<Plan extends StackPlan>(stack: StackSituation, pl
   if (overdue.length === 0) return plan;
   const summary = overdue
     .map(
-      ({ name, patienceMs = 0 }) =>
-        `the new task of ${name} has not passed its health check within ${describeDuration(patienceMs)} (if it needs longer to start, raise healthcheck.start_period)`,
+      ({ name, patienceMs = 0, kill }) =>
+        `the new task of ${name} has not passed its health check within ${describeDuration(patienceMs)} (${kill?.message ?? 'if it needs longer to start, raise healthcheck.start_period'})`,
     )
     .join(', and ');
-  const explain = commandStep(
-    "for the check's last output, run ",
-    SKEP.explain(stack.situation.record.cluster, overdue[0]?.name),
-  );
-  if (plan.failure) return withNextSteps(withDetails(plan, summary), explain);
-  const described = { ...plan, ...diagnosed(summary, explain) };
+  const advice =
+    overdue.find(({ kill }) => kill)?.kill?.nextStep ??
+    commandStep("for the check's last output, run ", SKEP.explain(stack.situation.record.cluster, overdue[0]?.name));
+  if (plan.failure) return withNextSteps(withDetails(plan, summary), advice);
+  const described = { ...plan, ...diagnosed(summary, advice) };
   if (!hasSafeDefaults(stack)) return described;
   return { ...described, state: 'Failed', failure: { reason: 'Timeout', services: overdue.map(({ name }) => name) } };
 }

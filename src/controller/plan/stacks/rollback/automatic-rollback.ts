@@ -165,11 +165,11 @@ function adviceOf(
   const command = SKEP.rollback(stack.situation.record.cluster, stack.observed.name, { services: refusal?.others });
   const goal = `to return ${refusal ? 'the other services ' : ''}to ${describeRelease(release)}`;
   if (risks === '') return { details, step: commandStep(`${goal}, run `, command) };
-  const step =
-    isDue && !refusal
-      ? commandStep(`${goal} (the stack was not rolled back automatically, because ${risks}), run `, command)
-      : commandStep(`${goal}, although ${risks}, run `, command);
-  return { details, step };
+  if (!isDue || refusal) return { details, step: commandStep(`${goal}, although ${risks}, run `, command) };
+  return {
+    details: [`the stack was not rolled back automatically, because ${risks}`],
+    step: commandStep(`${goal} despite its risks, run `, command),
+  };
 }
 
 const describeBackups = ({ backups }: RollbackTarget): readonly string[] =>

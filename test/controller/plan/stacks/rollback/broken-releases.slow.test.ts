@@ -1,5 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createHttpChecks, type HttpChecks } from '../../../../../src/controller/sites/http-checks.ts';
+import { SKEP } from '../../../../../src/model/commands.ts';
+import { runAdvice } from '../../../../support/run-advice.ts';
 import { migration } from '../release-cluster.ts';
 import { aSingleServer, POSTGRES as db } from '../single-server.ts';
 
@@ -167,9 +169,14 @@ describe('a release whose site responds with errors', () => {
     expect([await cluster.imageOf('php'), cluster.failed()]).toEqual(['php:2', expect.arrayContaining(['shop_php'])]);
   });
 
-  it('leaves a service with a new database setting to the operator', async () => {
+  it('leaves a service with a new database setting to the operator, whose first step brings the site back', async () => {
     const cluster = await aSite(500);
     await cluster.deploy(app('2', { environment: { DB_HOST: 'new' } }), 120_000);
     expect(await cluster.imageOf('php')).toBe('php:2');
+    expect((await cluster.skep('explain', 'demo', 'shop_php')).stdout).toMatch(/Failing.*Last log lines of/s);
+    await runAdvice(cluster.stack()?.nextSteps?.[0]?.text ?? '', SKEP.rollback('demo', 'shop'), (line) =>
+      cluster.operate(...line.split(' ').slice(1), '--yes-i-know', 'demo'),
+    );
+    expect(cluster.status().httpChecks?.[0]?.state).toBe('Passing');
   });
 });
