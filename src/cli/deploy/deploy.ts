@@ -1,5 +1,6 @@
 import { relative } from 'node:path';
 import { CliError, EXIT } from '../../base/exit.ts';
+import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { type DeploySession, runDeployment } from '../../operations/deploy/deploy.ts';
 import type { DeployRequest } from '../../operations/deploy/deploy-plan.ts';
@@ -25,6 +26,7 @@ export async function deploy(
   const redactor = createRedactor();
   const operator = operatorAt(cli, request, redactor);
   const show = (path: string): string => relative(cli.cwd, path) || '.';
+  let interruption = 'Interrupted. Nothing was released.';
   try {
     const located = await findValidSpec(request.cluster, paths);
     assertRealAddress(request.acmeEmail, located.document.spec);
@@ -37,6 +39,9 @@ export async function deploy(
           timeoutMs,
           random: cli.random,
           onBuilding: () => void loadReports().catch(() => {}), // reported by the next call
+          onPublishing() {
+            interruption = `Interrupted, but the controller may already have this release. To find out: ${SKEP.status(request.cluster)}`;
+          },
           async showPlan(plan, preview) {
             const [{ describePlan }] = await loadReports();
             const domains = cli.resolveHost ? await describeStrayDomains(plan, cli.resolveHost) : [];
@@ -50,12 +55,18 @@ export async function deploy(
           if (error instanceof CliError && suggestion) error.message += `\n${suggestion.afterRefusal}`;
           throw error;
         });
+        if (deployment.published)
+          interruption = `Interrupted, but the release continues. To undo it: ${SKEP.rollback(request.cluster, deployment.plan.stack.name)}`;
         const [, { reportOutcome }] = await loadReports();
         return (await reportOutcome(deployment, timeoutMs, session, context, cli)) ? EXIT.success : EXIT.failure;
       }),
     );
   } catch (error) {
     if (error instanceof CliError) error.message = redactor.redact(error.message);
+    if (cli.signal.aborted)
+      throw error instanceof CliError
+        ? Object.assign(error, { message: `${error.message}\n${interruption}` })
+        : new CliError(interruption);
     throw error;
   }
 }

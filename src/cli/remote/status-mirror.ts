@@ -148,7 +148,8 @@ async function mirror(
     updating ??= refresh()
       .then((all) => {
         const problems = all.join('\n');
-        if (problems !== lastProblems && problems !== '') warn(problems);
+        // On a terminal, the cursor may be at the end of the command's progress line.
+        if (problems !== lastProblems && problems !== '') warn(context.stderr.isTTY ? `\n${problems}` : problems);
         lastProblems = problems;
         updates++;
       })

@@ -3,6 +3,7 @@ import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { describeAbsence, findCopies, type ManagerCopy } from '../../install/managers/find-copies.ts';
 import { controllerStack, runsOnInstance, tableOf } from '../../model/aws-controller.ts';
+import { withName } from '../../model/commands.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
 import type { StatusFile } from '../../model/status/status.ts';
@@ -67,12 +68,18 @@ export async function statusSourceOf(
   }
   const servers = await context.servers(document);
   const managers = { cluster: name, machines: document.spec.spec.hosts?.machines ?? [], signal, servers };
+  let wasReached = false;
   return {
     cluster: name,
     async fetch() {
       const found = await findCopies(managers, context);
-      const { best } = found;
+      const { best, failures } = found;
+      if (wasReached && !best && failures.length > 0) {
+        const summary = `Cannot reach the controller of ${name} any more. skep keeps trying, and a lost connection stops no release:`;
+        return [summary, ...failures.map((failure) => withName(failure, name))].join('\n  ');
+      }
       if (!best?.report || best.report.role === 'excluded') return describeAbsence(name, found);
+      wasReached = true;
       const controller = controllerOf(best);
       const { role, diskProblem } = best.report;
       if (role === 'leader' && diskProblem && !isAlive(controller, context.clock.now()))

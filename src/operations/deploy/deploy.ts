@@ -35,6 +35,8 @@ export interface DeploySession {
   readonly random: Random;
   /** Called while the command only waits for a build. */
   onBuilding(): void;
+  /** Called before the first write after which the controller may deploy the plan. */
+  onPublishing(): void;
   showPlan(plan: DeployPlan, preview: StackPreview | null): Promise<void>;
 }
 
@@ -101,6 +103,8 @@ export async function runDeployment(
     await createExternalNetworks(proposal, context);
     await sendImages(images, proposal, context);
     const plan = await withRendering(await pushImages(images, proposal, context), proposal, context);
+    context.signal.throwIfAborted();
+    session.onPublishing();
     if (!plan.release) {
       await writeDeployment(plan, context);
       return { plan, preview, published: null };

@@ -167,6 +167,18 @@ describe('the result of skep deploy', () => {
     expect(harness.stderr.text()).toMatch(/the release continues.*skep rollback demo myshop/);
   });
 
+  it('says that nothing was released after an interrupt that comes just after the answer', async () => {
+    const { run, harness, spec } = await aProjectWithController(FILES);
+    Object.assign(harness.context, {
+      ask: async () => {
+        harness.stop.abort();
+        return 'y';
+      },
+    });
+    const { code, output } = await run('deploy', 'demo', 'My.Shop');
+    expect([code, output, spec().stacks]).toEqual([1, expect.stringContaining('Nothing was released'), undefined]);
+  });
+
   it('is a failure while the cluster is paused', async () => {
     const { deploy, run, put, reconcile } = await aProjectWithController(FILES);
     await deploy();

@@ -46,7 +46,9 @@ export async function guardRelease(draft: DeployDraft, context: DeployContext): 
   const relation =
     head.commit === deployed.commit ? 'the commit of the current release' : `${position} ${shortCommit(deployed)}`;
   context.print(`${title}, ${relation} (${origin})`);
-  if (rollbackOf(project.name, draft.status))
+  // The status may not show the stored release yet, and its rollback is then that of an earlier one.
+  const reported = draft.status?.status.stacks?.find(({ name }) => name === project.name)?.release?.commit;
+  if (rollbackOf(project.name, draft.status) && (reported ?? deployed.commit) === deployed.commit)
     context.print(
       `Production is rolled back from ${shortCommit(deployed)}. Any other files or images end that rollback.`,
     );
