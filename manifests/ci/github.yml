@@ -45,6 +45,8 @@ jobs:
 
   wait:
     if: github.event_name == 'push'
+    outputs:
+      releases: ${{ steps.wait.outputs.RELEASES }}
     runs-on: [self-hosted, skep] # a runner that can read the controller's status directory
     env:
       STATUS: ${{ vars.SKEP_STATUS }}
@@ -52,4 +54,19 @@ jobs:
       - uses: actions/checkout@v6
       - run: npm install --global "$SKEP_PACKAGE"
       - name: Wait
+        id: wait
         run: sh "$(npm root --global)/skep/manifests/ci/wait.sh"
+
+  # Fails if the release is undone during its watch. The next release does not wait for this job.
+  watch:
+    needs: wait
+    if: needs.wait.outputs.releases != ''
+    runs-on: [self-hosted, skep] # a runner takes one job at a time, so register a second one
+    steps:
+      - uses: actions/checkout@v6
+      - run: npm install --global "$SKEP_PACKAGE"
+      - name: Watch
+        run: sh "$(npm root --global)/skep/manifests/ci/watch.sh"
+        env:
+          RELEASES: ${{ needs.wait.outputs.releases }}
+          STATUS: ${{ vars.SKEP_STATUS }}

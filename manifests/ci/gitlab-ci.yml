@@ -1,6 +1,6 @@
 # skep in GitLab CI. Copy to .gitlab-ci.yml or include it, set the variable SKEP_PACKAGE (the path or URL of a tarball from
 # npm pack: skep is not in the npm registry), and see docs/guides/ci.md for the status branch.
-stages: [check, wait]
+stages: [check, wait, watch]
 
 .skep:
   image: node:26
@@ -32,6 +32,10 @@ skep wait:
       changes: [clusters/**/*]
   script:
     - sh "$(npm root --global)/skep/manifests/ci/wait.sh"
+  variables:
+    SKEP_RELEASES_FILE: skep-releases.env
+  artifacts:
+    reports: {dotenv: skep-releases.env}
 
 # Runs in a pipeline that is started with the variables CLUSTER, SERVICES and IMAGE, e.g. by a trigger job after the image is built.
 # The job token must be allowed to push to this repository.
@@ -44,9 +48,33 @@ skep deploy:
     - if: $CLUSTER && $SERVICES && $IMAGE
   variables:
     BRANCH: $CI_DEFAULT_BRANCH
+    SKEP_RELEASES_FILE: skep-releases.env
     GIT_AUTHOR_NAME: $GITLAB_USER_NAME
     GIT_AUTHOR_EMAIL: $GITLAB_USER_EMAIL
     GIT_COMMITTER_NAME: deploy
     GIT_COMMITTER_EMAIL: deploy@example.com
   script:
     - sh "$(npm root --global)/skep/manifests/ci/deploy.sh"
+  artifacts:
+    reports: {dotenv: skep-releases.env}
+
+# These jobs fail if a release is undone during its watch. The next release does not wait for them.
+.skep watch:
+  extends: .skep
+  stage: watch
+  tags: [skep]
+  script:
+    - RELEASES="${RELEASES:-}" sh "$(npm root --global)/skep/manifests/ci/watch.sh"
+
+skep watch commit:
+  extends: .skep watch
+  needs: [skep wait]
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+      changes: [clusters/**/*]
+
+skep watch image:
+  extends: .skep watch
+  needs: [skep deploy]
+  rules:
+    - if: $CLUSTER && $SERVICES && $IMAGE

@@ -15,6 +15,8 @@ set -euf
 
 # The directory that made a release may otherwise undo it, which a late job in a kept workspace must not.
 export SKEP_PIPELINE=true
+# The file that gets the line RELEASES=… for watch.sh. On GitHub, it becomes an output of the step.
+export SKEP_RELEASES_FILE="${SKEP_RELEASES_FILE:-${GITHUB_OUTPUT:-}}"
 
 set -- --yes --timeout "${TIMEOUT:-15m}" "$@"
 for file in ${FILES:-}; do set -- "$@" --file "$file"; done

@@ -13,5 +13,8 @@
 # `skep wait NAME --for Deleted` instead.
 set -eu
 
+# The file that gets the line RELEASES=… for watch.sh. On GitHub, it becomes an output of the step.
+export SKEP_RELEASES_FILE="${SKEP_RELEASES_FILE:-${GITHUB_OUTPUT:-}}"
+
 exec ${SKEP:-skep} wait --file "${SPECS:-clusters}" --specs "${SPECS:-clusters}" --for "${FOR:-Deployed}" \
   --status "${STATUS:-status}" --timeout "${TIMEOUT:-15m}"

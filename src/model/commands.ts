@@ -175,7 +175,8 @@ export const SKEP = {
   upSimulated: () => 'skep up demo --provider simulated',
   validate: (path: string) => `skep validate ${quoteShellWord(path)}`,
   waitUntilReady: (cluster: string) => `skep wait ${cluster} --for=Ready`,
-  waitForWatch: (cluster: string, watch: string) => `skep wait ${cluster} --for=Deployed --well-for=${watch}`,
+  waitForWatch: (cluster: string, stack: string, watch: string) =>
+    `skep wait ${cluster} --stack=${stack} --well-for=${watch}`,
   waitUntilDeployed: (cluster: string) => `skep wait ${cluster} --for=Deployed`,
   removeStack: (stack: string) => `skep cloudformation down ${stack}`,
   /** @param resources resources that cannot be deleted */

@@ -172,8 +172,13 @@ it('the release job releases production and staging, and fails if it is late in 
   try {
     const status = path(`status/${await nameOf()}.json`);
     await expect.poll(() => existsSync(status), { timeout: 120_000 }).toBe(true);
-    expect(await succeed(`${release} --name shop-staging`)).toContain('shop-staging → ');
+    const GITHUB_OUTPUT = join(runner, 'output');
+    expect(await succeed(`${release} --name shop-staging`, { GITHUB_OUTPUT })).toContain('shop-staging → ');
     expect(await succeed(release)).toContain('shop → ');
+    await writeFile(path('compose.yaml'), 'name: shop\nservices: {web: {image: "web:2"}}\n');
+    await succeed(`${release} --name shop-staging; git checkout -q compose.yaml`);
+    const watch = pipeline('github-release.yml').jobs.watch.steps.at(-1).run;
+    expect(await succeed(`set -a; . ~/output; ${watch} 2>&1`)).toMatch(/shop-staging .*had not failed/);
     const late = await run(`git checkout -q HEAD~ && ${release}`, env);
     expect(late).toMatchObject({ code: 1, stdout: expect.stringMatching(/This undoes:\n.*second/) });
     expect(await succeed('skep deploy --yes', { CI: 'true' })).toContain('This undoes');

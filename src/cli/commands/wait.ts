@@ -23,6 +23,7 @@ interface Flags extends PathFlags {
   readonly for: WaitTarget['for'];
   readonly timeout: number;
   readonly wellFor?: number;
+  readonly stack?: string;
 }
 
 export const addWait: AddCommand = ({ register, context, action }) => {
@@ -37,6 +38,14 @@ export const addWait: AddCommand = ({ register, context, action }) => {
         .choices(['Ready', 'StacksReady', 'Deployed', 'Deleted'])
         .default('Ready'),
     )
+    .addOption(
+      new Option(
+        '--stack <stack>',
+        'evaluate only this stack, by default until it is Deployed. STACK@HASH waits for the end of the watch of that deployment',
+      )
+        .conflicts('file')
+        .implies({ for: 'Deployed' }),
+    )
     .option(
       '--well-for <duration>',
       'then require this state to last this long. A restarted task resets the timer. Fails on repeated restarts, and on any problem that would trigger a notification',
@@ -48,8 +57,17 @@ export const addWait: AddCommand = ({ register, context, action }) => {
       if ((name === undefined) === (flags.file === undefined)) throw badInput('specify either NAME or --file FILE');
       if (flags.wellFor && flags.for === 'Deleted') throw badInput('--well-for cannot be used with --for Deleted');
       const paths = pathsOf(flags, context);
+      if (flags.stack !== undefined && (flags.for === 'Ready' || flags.for === 'Deleted'))
+        throw badInput(`--stack cannot be used with --for ${flags.for}`);
+      if (name !== undefined && flags.stack?.includes('@')) {
+        if (flags.wellFor) throw badInput("--well-for cannot be used with STACK@HASH: the stack's watch sets the time");
+        const { waitForWatch } = await import('../wait/wait-for-watch.ts');
+        return waitForWatch(name, flags.stack, { statusDir: paths.status, timeoutMs: flags.timeout }, context);
+      }
       const targets =
-        name === undefined ? await fileTargets(flags, context) : [await nameTarget(name, flags, paths, context)];
+        name === undefined
+          ? await fileTargets(flags, context)
+          : [await limitedToStack(await nameTarget(name, flags, paths, context), flags, paths)];
       // This is no error, because a script may start the controller and the wait together.
       if (flags.for !== 'Deleted' && (await readController(paths.status)) === null)
         printStderr(
@@ -68,6 +86,10 @@ export const addWait: AddCommand = ({ register, context, action }) => {
         return code;
       });
       const codes = await Promise.all(waits); // no limit is needed: each wait only reads a small file
+      if (context.env.SKEP_RELEASES_FILE) {
+        const { exportReleases } = await import('../wait/export-releases.ts');
+        await exportReleases(targets, paths.status, context);
+      }
       return codes.find((code) => code !== EXIT.success) ?? EXIT.success;
     }),
   );
@@ -97,7 +119,14 @@ async function targetFor(local: LocatedSpec, flags: Flags, paths: Paths, context
   if (!hasStacks || !name || !spec) return { name: name ?? '', target: specTarget };
   const { readDeclaredStacks } = await import('../../operations/preview/observe-cluster.ts');
   const { readLastRelease } = await import('../../spec-files/delivery/last-push.ts');
-  const all = await readDeclaredStacks({ cluster: name, spec, path: file.path }, {}, paths.specs, context, paths.state);
+  const read = await readDeclaredStacks(
+    { cluster: name, spec, path: file.path },
+    {},
+    paths.specs,
+    context,
+    paths.state,
+  );
+  const all = read.filter((stack) => stack.name === (flags.stack ?? stack.name));
   // The controller has the files of a released stack. It must have seen the last release from this directory.
   const declaredStacks = all.filter(
     (one) => !one.desired?.isReleaseMissing && !expected?.keptStacks.includes(one.name),
@@ -127,6 +156,23 @@ async function targetFor(local: LocatedSpec, flags: Flags, paths: Paths, context
   );
   if (caveat) printStderr(context, printable(`${name}: ${caveat}`));
   return { name, target: { ...target, stacks, ...version } };
+}
+
+/** With `--stack`, any version of the spec counts in which that stack has the same files and routes. */
+async function limitedToStack({ name, target }: NamedTarget, { stack }: Flags, paths: Paths): Promise<NamedTarget> {
+  if (stack === undefined) return { name, target };
+  const declared = specsNamed(await readSpecDirectory(paths.specs), name)[0]?.document.spec?.spec.stacks ?? [];
+  const reported = (await readStatus(paths.status, name))?.status.stacks ?? [];
+  const known = [...new Set([...declared, ...reported].map((one) => one.name))];
+  if (!known.includes(stack))
+    throw badInput(`cluster ${name} has no stack ${stack}. Its stacks: ${known.join(', ') || 'none'}`);
+  const entry = declared.find((one) => one.name === stack);
+  const routes = (entry?.routes ?? []).map((route) => ({ ...route, service: `${stack}_${route.service}` }));
+  const only = { stack, after: entry?.after ?? [], needsCluster: false };
+  return {
+    name,
+    target: { ...target, only, ...(entry ? { successor: { earlierHash: null, routes } } : { specHash: null }) },
+  };
 }
 
 async function fileTargets(flags: Flags, context: CliContext): Promise<readonly NamedTarget[]> {

@@ -7,6 +7,7 @@ import { lendTerminal } from '../../report/output.ts';
 import type { CliContext } from '../context.ts';
 import { requestRetry } from '../intents/request-retry.ts';
 import { forwardCommand } from '../remote/forward-command.ts';
+import { exportReleases } from '../wait/export-releases.ts';
 import { pollTarget, type WaitOptions, type WaitOutcome } from '../wait/wait-for.ts';
 
 /** A step of a routine release that ends sooner is not worth a line. */
@@ -20,10 +21,13 @@ export async function awaitStack(
 ): Promise<WaitOutcome> {
   const target = await waitTargetOf(plan);
   await recheckFailure(plan, target, () => retryStack(plan, context), context);
-  return pollTarget(
+  const outcome = await pollTarget(
     { name: plan.request.cluster, target, statusDir: plan.paths.status, quietMs: QUIET_MS, ...options },
     context,
   );
+  if (outcome.result.kind === 'done')
+    await exportReleases([{ name: plan.request.cluster, target, stack: plan.stack.name }], plan.paths.status, context);
+  return outcome;
 }
 
 function retryStack({ request: { cluster }, paths, located, spec, stack }: DeployPlan, context: CliContext) {

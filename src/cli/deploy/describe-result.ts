@@ -6,7 +6,6 @@ import { specHashOf } from '../../model/desired.ts';
 import { shortCommit } from '../../model/image-names.ts';
 import { hasDigest } from '../../model/image-reference.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
 import { missingEnvWarnings } from '../../operations/deploy/build/incomplete-checkout.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { overrideWarningOf } from '../../operations/deploy/project-warnings.ts';
@@ -49,7 +48,7 @@ export async function describeResult(plan: DeployPlan, services: readonly Servic
     ...(isUnchanged ? describeKeptTags(plan) : []),
     ...describeUnbuilt(plan),
     ...describeOlderImages(plan),
-    ...(!isUnchanged && after?.lastHealthy && after.deployment?.phase === 'watch' ? [describeWatch(plan, stacks)] : []),
+    ...(!isUnchanged && after?.lastHealthy && after.deployment?.phase === 'watch' ? [describeWatch(plan)] : []),
     ...missingEnvWarnings(plan).map((warning) => `Warning: ${warning}`),
     ...describeUnsentImages(plan),
     ...describeSecretResults(plan),
@@ -57,13 +56,8 @@ export async function describeResult(plan: DeployPlan, services: readonly Servic
   ];
 }
 
-/** `skep wait` fails for any stack of the cluster that is not healthy. */
-function describeWatch({ request, stack }: DeployPlan, stacks: NonNullable<ClusterStatus['stacks']>): string {
-  const { watch = DEFAULT_WATCH } = stack;
-  return stacks.every(({ name, state }) => name === stack.name || state === 'Healthy')
-    ? `Next: to wait while the controller watches this release for ${watch}, run ${SKEP.waitForWatch(request.cluster, watch)}`
-    : `Next: once the controller has watched this release for ${watch}, run ${SKEP.status(request.cluster)}`;
-}
+const describeWatch = ({ request, stack: { name, watch = DEFAULT_WATCH } }: DeployPlan): string =>
+  `Next: to wait while the controller watches this release for ${watch}, run ${SKEP.waitForWatch(request.cluster, name, watch)}`;
 
 /** The plan shows this warning only once, but any later run may be meant to deploy new code. */
 function describeUnbuilt({ loaded, stack }: DeployPlan): readonly string[] {

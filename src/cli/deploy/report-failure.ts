@@ -1,7 +1,7 @@
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import { specHashOf } from '../../model/desired.ts';
-import { type Cause } from '../../model/service/diagnosis.ts';
+import type { Cause } from '../../model/service/diagnosis.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { concealSecretsOf } from '../../operations/deploy/private-files.ts';

@@ -61,7 +61,7 @@ const REPLACEMENT_POLL_MS = 10_000;
 export async function waitFor(options: WaitOptions, context: CliContext): Promise<number> {
   const { name, target, timeoutMs, wellForMs = 0 } = options;
   const { result, wasHealthy } = await pollTarget(options, context);
-  const report = (text: string): void => printTimed(name, text, context);
+  const report = (text: string): void => printTimed(target.only?.stack ?? name, text, context);
   if (result.kind === 'done') {
     report(wellForMs === 0 ? `is ${target.for}` : `stayed ${target.for} for ${describeDuration(wellForMs)}`);
     return EXIT.success;
@@ -74,7 +74,7 @@ export async function waitFor(options: WaitOptions, context: CliContext): Promis
   return EXIT.failure;
 }
 
-const printTimed = (subject: string, text: string, context: CliContext): void =>
+export const printTimed = (subject: string, text: string, context: CliContext): void =>
   printStderr(context, `${timeOfDay(context.clock.now())} ${subject}  ${printable(text)}`);
 
 /** Like `waitFor`, for a caller that reports the outcome itself. */

@@ -1,3 +1,4 @@
+import { STACKS_NOT_READY } from '../../model/problems/catalog.ts';
 import { alertDelayOf, alertReasonsOf } from '../../model/status/alert-reasons.ts';
 import { crashLoopsOf } from '../../model/status/health.ts';
 import type { StatusFile } from '../../model/status/status.ts';
@@ -37,10 +38,10 @@ export function evaluateStability(
   target: WaitTarget,
   wellForMs: number,
 ): { readonly stability: StabilityState; readonly result: WaitResult } {
-  const problems = file ? alertReasonsOf(withoutSimulatedFlag(file)) : [];
   const result = evaluateCurrentHealth(file, hasController, target);
+  const problems = target.only ? problemsOfStack(result, file) : file ? alertReasonsOf(withoutSimulatedFlag(file)) : [];
   const isHealthy = result.kind === 'done' && problems.length === 0;
-  const { restarts, restarted } = countRestarts(previous, file);
+  const { restarts, restarted } = countRestarts(previous, file, target);
   const stability: StabilityState = {
     restarts,
     healthySince: isHealthy ? (restarted.length > 0 ? monotonic : (previous.healthySince ?? monotonic)) : null,
@@ -51,13 +52,15 @@ export function evaluateStability(
   const unstable = restarted.find((name) => (restarts[name]?.seen ?? 0) >= MAX_RESTARTS);
   if (unstable) return withStability(failed(`tasks of ${unstable} restarted ${MAX_RESTARTS} times`));
   const crashed = file?.status.stacks?.find(
-    ({ name, hash, lateFailure }) => lateFailure && target.stacks?.[name] === hash,
+    ({ name, hash, lateFailure }) => lateFailure && (target.stacks?.[name] === hash || name === target.only?.stack),
   );
   if (crashed && previous.wasHealthy && restarted.length > 0)
     return withStability(failed(`stack ${crashed.name}: ${crashed.lateFailure}`));
   if (restarted.length > 0 && isHealthy)
     return withStability(
-      waiting(`a task of ${restarted.join(', ')} restarted; the cluster must now remain ${target.for}`),
+      waiting(
+        `a task of ${restarted.join(', ')} restarted; the ${target.only ? 'stack' : 'cluster'} must now remain ${target.for}`,
+      ),
     );
   if (stability.healthySince !== null) {
     const isStable = monotonic - stability.healthySince >= wellForMs;
@@ -75,11 +78,26 @@ export function evaluateStability(
   return withStability(previous.wasHealthy && wouldAlert ? failed(problem.because) : waiting(problem.because));
 }
 
+/** The result already has the stack's state. A deployment in progress is no problem. */
+function problemsOfStack(result: WaitResult, file: StatusFile | null): ReturnType<typeof alertReasonsOf> {
+  if (result.kind !== 'waiting') return [];
+  const { state } = file?.status.stacks?.find(({ name }) => name === result.stack) ?? {};
+  return state === 'Degraded' || state === 'Drifted' ? [{ reason: STACKS_NOT_READY, because: result.reason }] : [];
+}
+
+const isCovered = (service: string, file: StatusFile | null, { only }: WaitTarget): boolean =>
+  !only || (file?.status.services ?? []).some(({ name, stack }) => name === service && stack === only.stack);
+
 /** A task may crash and be replaced between two polls, so the state alone would miss it. */
-function countRestarts({ restarts: known = {}, wasHealthy }: StabilityState, file: StatusFile | null) {
+function countRestarts(
+  { restarts: known = {}, wasHealthy }: StabilityState,
+  file: StatusFile | null,
+  target: WaitTarget,
+) {
   const restarts = { ...known };
   const restarted: string[] = [];
   for (const { service, lastAt } of file?.status.taskHistory?.restarts ?? []) {
+    if (!isCovered(service, file, target)) continue;
     const isNew = wasHealthy && known[service]?.lastAt !== lastAt;
     if (isNew) restarted.push(service);
     restarts[service] = { lastAt, seen: (known[service]?.seen ?? 0) + (isNew ? 1 : 0) };
@@ -91,7 +109,7 @@ function evaluateCurrentHealth(file: StatusFile | null, hasController: boolean, 
   const result = evaluateWait(file, target);
   if (result.kind !== 'done') return result;
   if (!hasController) return waiting("no controller is running, so the cluster's health cannot be verified");
-  const [failing] = file ? crashLoopsOf(file.status) : [];
+  const failing = file && crashLoopsOf(file.status).find(({ name }) => isCovered(name, file, target));
   if (failing) return waiting(`service ${failing.name} is failing: ${failing.cause?.message}`);
   const since = file?.status.staleSince;
   return since ? waiting(`skep has not observed the cluster since ${since}`) : result;

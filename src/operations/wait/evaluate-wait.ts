@@ -190,6 +190,7 @@ function evaluateStacks(
   // The status does not show which version the controller cannot read, so it may be an earlier one.
   const unreadable = stacks.find(({ name, hash }) => name === unseenStack?.[0] && hash === null);
   if (unseenStack) return unseen(`stack ${unseenStack[0]}`, unreadable && ` (${unreadable.because})`);
+  if (only && stacks.length === 0) return unseen(`stack ${only.stack}`);
   const stuck = stacks.find(({ state }) => ['Failed', 'RolledBack', 'Held'].includes(state));
   if (stuck)
     return { kind: 'failed', reason: `stack ${stuck.name}: ${withFirstCause(status, stuck)}`, stack: stuck.name };

@@ -129,7 +129,7 @@ describe('the last lines of skep deploy', () => {
       'Next: correct web or the secrets that this run has stored, and run this command again',
     ]);
     await ana.commit('Correct it', filesOf(2));
-    expect((await ana.deploy()).output).toMatch(/^Next: .*skep status demo$/m);
+    expect((await ana.deploy()).output).toMatch(/^Next: .*skep wait demo --stack=shop /m);
   });
 
   it('say that a service is down, and name only the rollback that restores it', async () => {

@@ -36,7 +36,9 @@ describe('the result of skep deploy', () => {
     await put('My.Shop', { '.env': 'TAG=crashes-40s\nKEY=b' });
     const { code, output } = await deploy();
     expect(code, output).toBe(0);
-    const waited = await runAdvice(output, SKEP.waitForWatch('demo', '5m'), (line) => run(...line.split(' ').slice(1)));
+    const waited = await runAdvice(output, SKEP.waitForWatch('demo', 'myshop', '5m'), (line) =>
+      run(...line.split(' ').slice(1)),
+    );
     expect(waited.code, waited.output).toBe(1);
     const again = await deploy();
     expect([again.code, again.output]).toEqual([1, expect.stringContaining('The previous release failed: tasks of')]);

@@ -247,7 +247,12 @@ describe('a stack whose controller keeps its release', () => {
   it('refuses to rotate a key with a withdrawn image, but adds a variable', async () => {
     const { ana, reconcile, released } = await aReleasedTeam();
     await reconcile(5);
-    await ana.commit('Break it', { 'compose.yaml': composeWith(1, '    deploy: {labels: {skep.simulated: fails}}\n') });
+    await ana.commit('Break it', {
+      'compose.yaml': composeWith(
+        1,
+        '    deploy: {labels: {skep.simulated: fails, skep.backward-compatible: "true"}}\n',
+      ),
+    });
     await ana.deploy();
     const send = (name: string) => ana.deploy({ buildMode: 'none', secrets: [name], env: { [name]: 'another-value' } });
     expect(await send('STRIPE_KEY')).toMatchObject({ code: 1, output: expect.stringContaining('withdrawn image') });
