@@ -13,6 +13,7 @@ import { aNode, aStatus } from './support/status-builder.ts';
 type Site = Awaited<ReturnType<typeof anInitSite>>;
 
 const REPLACE = 'init s4 --replace s1';
+const NEW_NODE = aNode('s4', { address: '10.0.0.4' });
 const entriesOf = (site: Site) => site.sentSpec().spec.hosts?.machines.map(({ name, pool }) => `${name} ${pool}`);
 const setFirstMember = ({ world }: Site, changes: object) => Object.assign(world.members[0] ?? {}, changes);
 
@@ -77,6 +78,13 @@ describe('skep init --replace', () => {
     expect([site.world.changes, await site.localSpec()]).toEqual([[], before]);
   });
 
+  it('installs nothing on the named server itself if that still has its recorded host key', async () => {
+    const site = await afterLoss();
+    site.world.servers.s1 = aBareServer(1);
+    expect([await site.type('init s1 --replace s1', 'yes'), site.world.changes]).toEqual([1, []]);
+    expect(site.stderr.text()).toContain('its recorded host key');
+  });
+
   it('points to a rebuild if the only manager is lost', async () => {
     const site = await afterLoss(['s1']);
     expect([await site.type(REPLACE), site.stderr.text()]).toEqual([
@@ -137,7 +145,7 @@ describe('skep init --replace', () => {
           restoreTo: 's2',
         },
       ],
-      nodes: [aNode('s1', { state: 'unknown' }), aNode('s4')],
+      nodes: [aNode('s1', { state: 'unknown' }), NEW_NODE],
       holds: [
         { reason: 'LocalDataHeld', machine: 's1', what: 'replace s1', why: 'it has pg', release: 'restore', since: at },
       ],
@@ -207,11 +215,11 @@ describe('skep init --replace', () => {
   });
 
   it.each([
-    ['the spec has not arrived', { specHash: 'old', nodes: [aNode('s4')] }],
-    ['the new node takes no tasks', { nodes: [aNode('s4', { state: 'joining' })] }],
-    ['the lost node is neither removed nor held', { nodes: [aNode('s1', { state: 'unknown' }), aNode('s4')] }],
+    ['the spec has not arrived', { specHash: 'old', nodes: [{ ...NEW_NODE, address: '10.0.0.1' }] }],
+    ['the new node takes no tasks', { nodes: [{ ...NEW_NODE, state: 'joining' as const }] }],
+    ['the lost node is neither removed nor held', { nodes: [aNode('s1', { state: 'unknown' }), NEW_NODE] }],
   ])('waits while %s', (_, changes) => {
-    const target = { lost: 's1', successor: 's4', specHash: 'hash-1' };
+    const target = { lost: 's1', successor: { name: 's4', address: '10.0.0.4' }, specHash: 'hash-1' };
     expect(evaluateReplacement(aStatus('prod', changes).status, target).kind).toBe('waiting');
   });
 });

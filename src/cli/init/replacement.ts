@@ -91,7 +91,7 @@ export async function finishReplacement(
 ): Promise<readonly string[]> {
   const { cluster, spec, located } = opened;
   const reachable = { ...opened, machines: opened.machines.filter(({ name }) => !unreachable.includes(name)) };
-  const status = await waitForNode(reachable, lost, successor.name, timeoutMs, context);
+  const status = await waitForNode(reachable, lost, successor, timeoutMs, context);
   const isManager = opened.machines.some(({ name, pool }) => name === successor.name && pool === MANAGERS);
   if (isManager) {
     printStderr(context, 'Waiting until every manager runs the controller');
@@ -117,7 +117,7 @@ export async function finishReplacement(
 async function waitForNode(
   opened: OpenServers,
   lost: string,
-  successor: string,
+  successor: PlacedServer,
   timeoutMs: number,
   context: CliContext,
 ): Promise<ClusterStatus> {

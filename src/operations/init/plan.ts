@@ -98,6 +98,16 @@ export function planInit(facts: InitFacts): InitPlan {
     successor !== null &&
     newcomers.includes(successor) &&
     !spec?.hosts?.machines.some((entry) => isEntryOf(successor, entry));
+  // Such a run can only wait for an exchange that an earlier one has sent.
+  if (
+    successor &&
+    successor.name === replacement?.name &&
+    !replacement.pending &&
+    (successor.needsEngine || isBusy(successor) || isUnsent(successor))
+  )
+    throw refusal([
+      `${successor.name} responds with its recorded host key, so it is not lost. If it was reinstalled, run ${SKEP.init(successor.route.ssh)}, and then ${SKEP.install(name)}`,
+    ]);
   const added = replacement ? [] : newcomers;
   // A lost server remains a node until its data is restored.
   const members = manager.members.filter(

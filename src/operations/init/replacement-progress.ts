@@ -4,7 +4,7 @@ import { failed, type WaitResult, waiting } from '../wait/evaluate-wait.ts';
 
 interface ReplacementTarget {
   readonly lost: string;
-  readonly successor: string;
+  readonly successor: { readonly name: string; readonly address: string };
   readonly specHash: string;
 }
 
@@ -22,8 +22,11 @@ export function evaluateReplacement(
 ): WaitResult {
   if (status === null) return waiting('no controller leads at the moment');
   if (status.phase === 'Paused') return failed(status.because);
-  if (status.specHash !== specHash) return waiting('the controller has not seen this version of the cluster spec yet');
-  const isServing = status.nodes.some(({ name, state }) => name === successor && ['ready', 'leader'].includes(state));
-  const isLeaving = lost !== successor && status.nodes.some(({ name }) => name === lost) && !dataHoldOf(status, lost);
+  // The nodes decide, because a release may change the controller's spec again meanwhile.
+  const node = status.nodes.find(({ name, address }) => name === successor.name && address === successor.address);
+  if (!node && status.specHash !== specHash)
+    return waiting('the controller has not seen this version of the cluster spec yet');
+  const isServing = node?.state === 'ready' || node?.state === 'leader';
+  const isLeaving = status.nodes.some((other) => other !== node && other.name === lost) && !dataHoldOf(status, lost);
   return isServing && !isLeaving && !status.staleSince ? { kind: 'done' } : waiting(untimedMessageOf(status));
 }

@@ -68,6 +68,18 @@ export function createMachines(options: HostMachinesOptions): Machines {
     return conflict.value === null ? ok(undefined) : refused(conflict.value, 'spec.hosts');
   }
 
+  /** Whether a declared server has the address of this removed one. Without a pinned host key, it responds for both. */
+  function isTakenOver(cluster: ClusterName, machine: MachineId): boolean {
+    const removed = sshMachines.find(cluster, machine);
+    if (!removed || removed.isDeclared) return false;
+    const { ssh, address } = removed.line;
+    return sshMachines
+      .of(cluster)
+      .some(
+        ({ isDeclared, line }) => isDeclared && (line.ssh === ssh || (address !== null && line.address === address)),
+      );
+  }
+
   return {
     async resize(ref, { machines }, signal) {
       const results = await Promise.all(machines.map((request) => acquire(ref, request, signal)));
@@ -89,6 +101,8 @@ export function createMachines(options: HostMachinesOptions): Machines {
         await unclaim(engine, signal);
       };
       const allowed = await mayLeave(engine, machine, sshMachines.find(cluster, machine), signal);
+      if (!allowed.ok && allowed.problem.kind === 'conflict' && isTakenOver(cluster, machine))
+        return exclude(cluster, machine, signal);
       const result = allowed.ok ? await tryEngineCall(machine, signal, leave) : allowed;
       return !result.ok && result.problem.kind === 'unreachable' ? exclude(cluster, machine, signal) : result;
     },

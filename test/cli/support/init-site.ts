@@ -93,7 +93,7 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
     const role = machine === leader ? 'leader' : 'standby';
     const copy = { cluster: 'prod', machine, version: world.version, role, leader, term: 3, uptimeMs: 60_000 };
     const specHash = specHashOf(sentSpec());
-    const nodes = sentSpec().spec.hosts?.machines.map(({ name }) => aNode(name)) ?? [];
+    const nodes = sentSpec().spec.hosts?.machines.map(({ name, address }) => aNode(name, { address })) ?? [];
     const results = {
       response: { value: { ...copy, files: null, copies: [], writer: null, problem: null } },
       'prod.json': aStatus('prod', { specHash, observedSpecHash: specHash, nodes, ...world.status }),

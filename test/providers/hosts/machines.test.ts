@@ -16,10 +16,11 @@ import { aMachine } from '../../support/planner/builders.ts';
 const ref = { cluster: 'demo' as ClusterName, spec: aHostsSpec(), path: 'demo.yaml' };
 
 /** Machines whose engines answer like this. */
-function machinesOn(call: (call: EngineCall) => Promise<unknown>) {
+function machinesOn(call: (call: EngineCall) => Promise<unknown>, edited = ref.spec.spec.hosts as HostsBlock) {
   const sshMachines = createSshMachines(SPEC_INVENTORY_MESSAGES);
   sshMachines.declare(ref.cluster, ref.spec.spec.hosts as HostsBlock);
   sshMachines.recordNodeIds(ref.cluster, [aMachine('w1', { engine: { ...IN_NONE, nodeId: 'id-w1' as NodeId } })]);
+  sshMachines.declare(ref.cluster, edited);
   return createMachines({
     owner: 'me',
     sshMachines,
@@ -42,6 +43,21 @@ it('a host that moved to another swarm since the last observation is not made to
   const { signal } = new AbortController();
   expect(await removeMachine(ref, 'w1' as MachineId, signal)).toMatchObject({ problem: { kind: 'conflict' } });
   expect(calls).toEqual(['GET /info']);
+});
+
+it('a removed host is excluded if its replacement responds at its address', async () => {
+  const hosts = ref.spec.spec.hosts as HostsBlock;
+  const machines = hosts.machines.map((line) => (line.name === 'w1' ? { ...line, name: 'w9' } : line));
+  const calls: string[] = [];
+  const call = async ({ path }: EngineCall) => {
+    calls.push(path);
+    return { Swarm: { NodeID: 'id-w9' } };
+  };
+  const { removeMachine } = machinesOn(call, { ...hosts, machines });
+  expect([(await removeMachine(ref, 'w1' as MachineId, new AbortController().signal)).ok, calls]).toEqual([
+    true,
+    ['/info'],
+  ]);
 });
 
 it('a released host keeps the data on its disk, and loses only its swarm membership and its claim', async () => {
