@@ -87,7 +87,7 @@ export const SKEP = {
   crash: (cluster: string) => `skep crash ${cluster}`,
   /** @param from the spec file to copy */
   create: (cluster: string, from: string) => `skep create ${cluster} --from ${quoteShellWord(from)}`,
-  deploy: (cluster?: string) => line('skep deploy', cluster),
+  deploy: (cluster?: string, stack?: string) => line('skep deploy', cluster, option('--name', stack)),
   deployWith: (args: readonly string[]) => line('skep deploy', ...args.map(quoteShellWord)),
   /** @param command a Docker command, run on any reachable manager */
   docker: (cluster: string, command: string) => `skep docker ${cluster} -- ${command}`,

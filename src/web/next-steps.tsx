@@ -1,5 +1,6 @@
 import type { Child } from 'hono/jsx';
 import type { NextStep } from '../model/diagnosis.ts';
+import { isRestoreStep } from '../model/problems/lost-data-node.ts';
 import { plural } from '../report/words.ts';
 import { Timed } from './time.tsx';
 
@@ -10,18 +11,21 @@ interface StepsProps {
   readonly destructiveAction?: Child;
 }
 
-/** What an operator can do. The steps that can lose data are collapsed. */
+/** What an operator can do. The steps that can lose data are collapsed, except for a restore that no safer step precedes. */
 export const Steps = ({ of, label = 'Next step:', destructiveAction }: StepsProps) => {
   if (of.length === 0) return null;
-  const safe = of.filter(({ losesData }) => !losesData);
-  const destructive = of.filter(({ losesData }) => losesData);
+  const safe = of.filter((step, i) => !step.losesData || (i === 0 && isRestoreStep(step)));
+  const destructive = of.filter((step) => !safe.includes(step));
+  const restore = destructive.some(isRestoreStep) ? ', including the restore of a backup' : '';
   return (
     <div class="ways">
       {safe.length > 0 && <span class="quiet">{label} </span>}
       {safe.length > 1 ? <StepList of={safe} /> : safe.map((step) => <Step {...step} />)}
       {destructive.length > 0 && (
         <details class="destructive">
-          <summary>{plural(destructive.length, 'option')} that can lose data</summary>
+          <summary>
+            {plural(destructive.length, 'option')} that can lose data{restore}
+          </summary>
           <StepList of={destructive} />
           {destructiveAction}
         </details>

@@ -34,9 +34,8 @@ it.each([
   {
     name: 'lost-node',
     create: aLostDatabaseNode,
-    first: /^Next step:\s+bring \S+ back/,
+    first: /^Next step:\s+because \S+ no longer exists, restore the backup of/,
     buttons: [],
-    collapsed: '--lost-node',
   },
   {
     name: 'held-upgrade',

@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { projectOf, serviceWith } from './support/project.ts';
 
 const waiter = (condition: string) => ({ services: { app: { image: 'app', depends_on: { web: { condition } } } } });
@@ -18,6 +20,13 @@ describe('the translation of a Compose project', () => {
       ...{ sysctls: { 'net.ipv4.tcp_keepalive_time': '600' }, healthcheck: { disable: true } },
       deploy: { restart_policy: { condition: 'on-failure' } },
     });
+  });
+
+  it('keeps the name and the encryption of the network in the guide to more servers', () => {
+    const guide = readFileSync(new URL('../../docs/guides/more-servers.md', import.meta.url), 'utf8');
+    const { file, warnings } = serviceWith({}, parse(/```yaml\n(.*?)```/s.exec(guide)?.[1] ?? ''));
+    const network = { name: 'shop-encrypted', driver_opts: { encrypted: 'true' } };
+    expect([warnings, file]).toMatchObject([[], { networks: { default: network } }]);
   });
 
   it.each([

@@ -44,7 +44,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   confirmAsIs: [SKEP.confirmAsIs('shop', 'a1b2')],
   connect: [SKEP.connect('shop')],
   create: [SKEP.create('shop', 'my clusters/old.yaml')],
-  deploy: [SKEP.deploy('shop')],
+  deploy: [SKEP.deploy('shop'), SKEP.deploy('shop', 'staging')],
   deployWith: [SKEP.deployWith(['shop', 'my shop', '--file', 'compose.prod.yaml'])],
   docker: [
     SKEP.docker('shop', 'node ls'),

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { SKEP } from '../../src/model/commands.ts';
 import type { EventKind } from '../../src/simulation/scenario.ts';
 import { changesOf, reconcileEntriesOf } from '../../src/simulation/trace.ts';
 import { anInitSpec } from '../support/hosts/init-spec.ts';
@@ -71,6 +72,7 @@ describe('a dead manager whose entry is exchanged', () => {
   it('gives up its seat, and only its removal waits for data that was not restored', async () => {
     const result = await run(specOf('s1'), { ...lost, 270: exchange });
     expect(result).toMatchObject({ holds: ['LocalDataHeld: replace s1'], managers, databaseOn: [] });
+    expect(result.status?.holds[0]?.nextSteps?.[1]?.command).toBe(SKEP.restoreLostNode('alpha', 's1'));
   });
 
   it('keeps a pinned service from starting on a reinstalled server with its name', async () => {

@@ -105,14 +105,12 @@ describe("the loss of a database's node", () => {
     const { cluster, web, node, commit } = await aLostDatabaseNode();
     expect(problemsOf(cluster.status())[0]).toMatchObject({
       cause: expect.stringContaining(`its data is on ${node}`),
-      nextSteps: [
-        { text: `bring ${node} back` },
-        { command: `skep restore demo --lost-node ${node}`, losesData: true },
-      ],
+      nextSteps: [{ command: `skep restore demo --lost-node ${node}`, losesData: true }],
     });
     expect(cluster.status().because).toContain(`its data is on ${node}`);
     const [top = ''] = (await web.text('/', ADA)).split('class="summary"');
     for (const part of [commit, 'Roll back', 'placement constraint']) expect(top).not.toContain(part);
+    expect(copiedIn(uncollapsed(top))).toContain(`skep restore demo --lost-node ${node}`);
     expect(eventsOf(cluster.sim, 'SKP216')).toEqual([node]);
   });
 });

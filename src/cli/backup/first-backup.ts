@@ -68,7 +68,10 @@ export async function takeFirstBackup(request: FirstBackup, paths: Paths, contex
       `${printable(`${name}: ${result.reason}`)}\nNo backup was taken. Fix the cause and run the same command again: it continues from here.`,
     );
   const status = (await readStatus(paths.status, name))?.status;
-  const services = status ? backedUpServices(status).map(({ service }) => service) : [];
+  // Dumps precede files, so that restored rows have their uploads.
+  const services = (status ? backedUpServices(status) : [])
+    .toSorted((a, b) => Number(a.way === 'files') - Number(b.way === 'files'))
+    .map(({ service }) => service);
   const omitted = (status?.backups ?? []).flatMap(({ service }) => (services.includes(service) ? [] : service));
   if (omitted.length > 0) printStderr(context, printable(`Skipping ${omitted.join(', ')}: no backup method is set.`));
   const codes: number[] = [];

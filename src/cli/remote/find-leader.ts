@@ -19,7 +19,8 @@ export async function waitForCopy(managers: Managers, context: CliContext, prefe
     const observers = found.copies.filter(({ report }) => report?.role === 'observer');
     const chosen = found.leader ?? observers.find(({ machine }) => machine === preferred) ?? observers[0];
     if (chosen) return chosen;
-    const isFailover = found.copies.some(({ report }) => report !== null && report.role !== 'excluded');
+    const isFailover =
+      !found.deniedLeader && found.copies.some(({ report }) => report !== null && report.role !== 'excluded');
     if (!isFailover || clock.monotonic() >= deadline) throw new CliError(describeAbsence(managers.cluster, found));
     if (polls === 0) printStderr(context, `${managers.cluster} has no leader at the moment. Waiting for one.`);
     await clock.sleep(POLL_MS, signal);

@@ -86,6 +86,8 @@ export async function statusSourceOf(
         return `The status of ${name} is not available: skep leads on ${best.machine}, but ${diskProblem}. Free space there, or make the file system writable. The web UI has the current state.`;
       const files = withCurrentLeader(name, best);
       if (role === 'observer') return { files, controller };
+      if (found.deniedLeader)
+        return { files, controller, warning: `This is the last known state. ${describeAbsence(name, found)}` };
       if (role !== 'leader') {
         const warning = [`No leader of ${name} responds, so this is the last known state.`, ...found.failures];
         return { files, controller, warning: warning.join('\n  ') };

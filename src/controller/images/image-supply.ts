@@ -117,6 +117,8 @@ export function createImageSupply(onChange: (cluster: ClusterName) => void, scra
         const node = nodes.get(machine) as NodeState;
         if (engine === null) {
           node.since = now;
+          // The copies that failed as the node went down must not delay those after its return.
+          node.failure = undefined;
           setProblem(node, '', 'its engine is unreachable', now);
           return [];
         }

@@ -154,6 +154,23 @@ export function planImageSupply(situation: Situation): readonly Step[] {
 }
 
 /**
+ * When to check again on nodes that have just returned, and lack an image. They already take tasks, and no event follows
+ * a listing or a copy that failed while they were starting. Null if there are none.
+ */
+export function imageRecheckMs(situation: Situation): number | null {
+  if (!isLive(situation) || !situation.images) return null;
+  const isLacking = situation.nodes.some((node) => {
+    const listing = imagesOn(situation, node.machine.id);
+    if (!listing || node.machine.engine === null || situation.now - listing.since >= MAX_ADMISSION_WAIT_MS)
+      return false;
+    return imagesInUse(situation).some(
+      (image) => shouldHave(image, node) && !(image in listing.images) && holdersOf(image, situation).length > 0,
+    );
+  });
+  return isLacking ? RETRY_MS.first : null;
+}
+
+/**
  * The joining nodes that stay paused until they have the shipped images in use, each with the wait to report. A node
  * does not wait for an image that no node has, after a lasting problem, or for more than five minutes.
  */

@@ -21,7 +21,7 @@ import { withDataReports } from './data-moves/report.ts';
 import { planLeftDisks } from './drains/local-data.ts';
 import { isApplied } from './drift-correction.ts';
 import { planStarts, triage } from './healing/heal.ts';
-import { planImageSupply } from './image-supply.ts';
+import { imageRecheckMs, planImageSupply } from './image-supply.ts';
 import { planJobs } from './jobs/jobs.ts';
 import { planTerminatingNodes } from './leaving-nodes.ts';
 import { planImagePruning } from './members/full-disks.ts';
@@ -131,6 +131,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
       workloads.restarts.requeueAfterMs,
       faultRecheckMs(situation, outages),
       isLive(fullSituation) ? msUntilVerification(fullSituation) : null,
+      imageRecheckMs(situation),
     ),
   };
 }

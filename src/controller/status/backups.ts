@@ -1,12 +1,14 @@
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { localSourcesOf } from '../../model/data/sources.ts';
 import { volatileDataAdvice, volatileDataOf } from '../../model/data/volatile-data.ts';
 import { nodesRunning } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
 import { type Advice, commandStep, losingData, remediedBy } from '../../model/diagnosis.ts';
-import { type KeptDisk, keptDiskAdvice } from '../../model/instance.ts';
-import { isoTime } from '../../model/iso-time.ts';
-import type { Observed } from '../../model/observed.ts';
+import { keptDiskAdvice } from '../../model/instance.ts';
+import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
+import type { InfrastructureView, Observed } from '../../model/observed.ts';
+import { isDestroyed, restoreStep, sinceDestroyed } from '../../model/problems/lost-data-node.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus, Notice } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -105,12 +107,17 @@ export function anonymousVolumeNotices(
   });
 }
 
+interface Machines {
+  readonly infrastructure: InfrastructureView;
+  readonly spec: ClusterSpec;
+}
+
 export const backupNotices = (
   cluster: string,
   backups: Backups,
   swarm: Observed['swarm'],
-  keptDisks?: readonly KeptDisk[],
-): Notice[] => [...fullRepositoryNotice(backups), ...serviceNotices(cluster, backups, swarm, keptDisks)];
+  machines?: Machines,
+): Notice[] => [...fullRepositoryNotice(backups), ...serviceNotices(cluster, backups, swarm, machines)];
 
 /** One notice for all services. Unlike other failed backups, this does not end without an operator. */
 function fullRepositoryNotice(backups: Backups): Notice[] {
@@ -126,15 +133,10 @@ function fullRepositoryNotice(backups: Backups): Notice[] {
   ];
 }
 
-const serviceNotices = (
-  cluster: string,
-  backups: Backups,
-  swarm: Observed['swarm'],
-  keptDisks?: readonly KeptDisk[],
-): Notice[] =>
+const serviceNotices = (cluster: string, backups: Backups, swarm: Observed['swarm'], machines?: Machines): Notice[] =>
   backups.flatMap((backup) => [
     ...(isCoveredByOthers(backup, backups, swarm) ? [] : stateNotice(cluster, backup)),
-    ...(swarm.ok && swarm.value ? lostNodeNotice(cluster, backup, swarm.value, keptDisks) : []),
+    ...(swarm.ok && swarm.value ? lostNodeNotice(cluster, backup, swarm.value, machines) : []),
     ...(backup.warnings ?? [])
       .filter(({ reason }) => reason !== 'RepositoryFull')
       .map(
@@ -211,7 +213,7 @@ function lostNodeNotice(
   cluster: string,
   backup: Backups[number],
   { members, services }: SwarmView,
-  keptDisks?: readonly KeptDisk[],
+  machines?: Machines,
 ): Notice[] {
   const { service, state, node, snapshot, restoreTo } = backup;
   // The swarm decides: the status shows a server that is off and one whose SSH fails both as unknown.
@@ -220,19 +222,19 @@ function lostNodeNotice(
   if (state === 'AwaitingRestore' || state === 'Running') return [];
   // skep itself removes nodes with such data.
   if (services.some(({ name, labels }) => name === service && isDiscarded(labels))) return [];
+  const isGone = machines !== undefined && isDestroyed(node, machines.infrastructure, machines.spec);
   return [
     {
       kind: 'DataNodeLost',
       subject: serviceSubject(service),
       what: `the data of ${service} is on ${node}, which is down or has left the swarm`,
       ...remediedBy(
-        keptDiskAdvice(keptDisks, node) ?? `bring ${node} back`,
-        losingData(
-          commandStep(
-            'if it is lost permanently, run ',
-            SKEP.restoreLostNode(cluster, node),
-            ' (the writes since the last backup are lost)',
-          ),
+        !isGone && (keptDiskAdvice(machines?.infrastructure.keptDisks, node) ?? `bring ${node} back`),
+        restoreStep(
+          isGone ? sinceDestroyed(node) : 'if that node is permanently lost',
+          cluster,
+          node,
+          fromIsoTime(snapshot.at),
         ),
       ),
     },

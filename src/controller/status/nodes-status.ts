@@ -15,7 +15,16 @@ import { majority, raftOf } from '../../model/swarm/quorum.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import { isJob } from '../plan/drains/placement.ts';
 import { describePartition } from '../plan/healing/partition.ts';
-import { intentOf, isManagedMember, membersWithoutMachine, type Node, nodesOf, type Stage } from '../plan/nodes.ts';
+import {
+  intentOf,
+  isAdmitted,
+  isLeaving,
+  isManagedMember,
+  membersWithoutMachine,
+  type Node,
+  nodesOf,
+  type Stage,
+} from '../plan/nodes.ts';
 import { taskCountsOf } from '../plan/stacks/health/health.ts';
 import { type NodeWorkload, servicesOf, workloadsByNode } from './workloads.ts';
 
@@ -89,6 +98,7 @@ function nodeStatus(node: Node, { record, looked, runs, signs, network }: NodeSt
     role: machine.pool === MANAGERS ? 'manager' : 'worker',
     state,
     ...(state === 'unknown' && member?.state === 'down' && { down: true as const }),
+    ...(hasFailed(node, record) && { failed: true as const }),
     address: machine.address,
     ...(machine.publicAddress && { publicAddress: machine.publicAddress }),
     engine: machine.engine?.version || member?.engineVersion || null,
@@ -102,6 +112,13 @@ function nodeStatus(node: Node, { record, looked, runs, signs, network }: NodeSt
       ? describeLeaving(machine.leaving)
       : (machine.detail ?? describePartition(node) ?? machine.engine?.error ?? null),
   };
+}
+
+/** Whether the node is down, although skep is not adding, restarting or removing it. */
+function hasFailed(node: Node, record: ClusterRecord | null): boolean {
+  const { machine, member } = node;
+  if (member?.state !== 'down' || !isAdmitted(node) || isLeaving(node) || machine.leaving) return false;
+  return !record?.restarts?.some((restart) => restart.machine === machine.id && restart.state !== 'over');
 }
 
 /** The status name of each node stage. Null if the node's availability determines it. */

@@ -73,7 +73,9 @@ function statusFileOf(input: StatusInput): StatusFile {
       observed.cluster,
       backups,
       observed.swarm,
-      observed.infrastructure.ok ? observed.infrastructure.value.keptDisks : [],
+      observed.infrastructure.ok && record
+        ? { infrastructure: observed.infrastructure.value, spec: record.spec }
+        : undefined,
     ),
     ...anonymousVolumeNotices(observed, backups),
     ...jobNotices(observed.cluster, jobs),

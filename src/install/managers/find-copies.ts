@@ -34,6 +34,8 @@ export interface Copies {
   readonly copies: readonly ManagerCopy[];
   /** One line for each server that did not respond. */
   readonly failures: readonly string[];
+  /** The server that the standbys name as their leader, if it rejects this user's SSH key. */
+  readonly deniedLeader?: string;
   readonly leader: (ManagerCopy & { readonly report: CopyReport }) | null;
   /** The leader, or else the copy whose status is the most current. Null if none was found. */
   readonly best: ManagerCopy | null;
@@ -44,6 +46,9 @@ const REPORT_FILE = '_copy.json';
 const MAX_REPORT_AGE_MS = 20_000;
 /** Longer than a login through a bastion. */
 const REQUEST_TIMEOUT_MS = 20_000;
+
+/** From OpenSSH, which lists the server's authentication methods next. */
+const KEY_REJECTED = 'Permission denied (';
 
 const reportFileSchema = copyReportSchema.extend({ at: z.number() });
 const responseSchema = z.object({ value: copyReportSchema });
@@ -97,6 +102,7 @@ export async function findCopies(
   const copies: ManagerCopy[] = [];
   const failures: string[] = [];
   const asked = new Set<string>();
+  const denied: string[] = [];
 
   async function ask(machine: string): Promise<void> {
     if (asked.has(machine)) return;
@@ -112,6 +118,7 @@ export async function findCopies(
         await ask(copy.report.leader);
       }
     } catch (error) {
+      if (error instanceof CliError && error.message.includes(KEY_REJECTED)) denied.push(machine);
       if (error instanceof CliError) failures.push(error.message);
       else if (!found.signal.aborted) throw error;
     }
@@ -124,11 +131,17 @@ export async function findCopies(
   copies.sort((a, b) => rank(a) - rank(b) || termOf(b) - termOf(a) || (a.machine < b.machine ? -1 : 1));
   const [best = null] = copies;
   const leader = best?.report?.role === 'leader' ? { ...best, report: best.report } : null;
-  return { copies, failures: failures.sort(), leader, best };
+  const deniedLeader = denied.find((machine) => machine === best?.report?.leader);
+  return { copies, failures: failures.sort(), leader, best, ...(deniedLeader && { deniedLeader }) };
 }
 
 /** Why no running copy was found. */
-export function describeAbsence(cluster: string, { copies, failures }: Copies): string {
+export function describeAbsence(cluster: string, { copies, failures, deniedLeader }: Copies): string {
+  if (deniedLeader)
+    return [
+      `${deniedLeader} leads ${cluster}, and does not accept your SSH key. Any manager can become the leader, so authorize the key on all of them.`,
+      ...failures.map((failure) => withName(failure, cluster)),
+    ].join('\n  ');
   if (copies.length === 0 && failures.length === 0)
     return `The spec of ${cluster} sets spec.controller.runsOn: Managers, but skep is not installed on any manager. To install it: ${SKEP.install(cluster)}`;
   const stopped = copies.map(({ machine, report }) =>

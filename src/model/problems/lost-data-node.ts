@@ -1,4 +1,9 @@
-import { losingData, type NextStep, safestFirst, stepsOrText } from '../diagnosis.ts';
+import type { ClusterSpec } from '../cluster-spec/schema.ts';
+import { SKEP } from '../commands.ts';
+import { commandStep, losingData, type NextStep, safestFirst, stepsOrText } from '../diagnosis.ts';
+import { formatUtcTime } from '../iso-time.ts';
+import type { InfrastructureView } from '../observed.ts';
+import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterStatus } from '../status/status.ts';
 import { LABEL } from '../swarm/labels.ts';
 import { type ClusterProblem, described } from './cluster-problem.ts';
@@ -29,7 +34,10 @@ export function withLostDataNode(problem: ClusterProblem, status: DataNodeInputs
   const withoutBackup =
     isAlone && ofStack?.some(({ losesData }) => losesData)
       ? ofStack
-      : safestFirst(`bring ${volume.node} back`, startEmptyStep('if that node and its disk are permanently lost'));
+      : safestFirst(
+          `if ${volume.node} still exists, bring it back`,
+          startEmptyStep('if that node and its disk are permanently lost'),
+        );
   return {
     ...problem,
     ...described(`service ${name} is down`, `its data is on ${volume.node}, which is down or has left the swarm`),
@@ -43,3 +51,32 @@ export const startEmptyStep = (condition: string): NextStep =>
   losingData(
     `${condition}, start with an empty volume on another: set node.hostname==NODE under deploy.placement.constraints in the compose file; for a cache, add ${LABEL.data}: discard under deploy.labels instead`,
   );
+
+/** Whether the node cannot return, and left no disk. A user-provided server still exists when it is out of service. */
+export function isDestroyed(
+  node: string,
+  { machines, leftDisks = [], keptDisks = [] }: InfrastructureView,
+  { spec }: ClusterSpec,
+): boolean {
+  if (usesExistingMachines(spec.provider) || [...leftDisks, ...keptDisks].some(({ machine }) => machine === node))
+    return false;
+  return machines.every(({ id, instance }) => id !== node || instance?.state === 'terminated');
+}
+
+/**
+ * Restores the data of a lost node.
+ * @param backupAt when the backup started, in ms since the epoch
+ */
+export const restoreStep = (condition: string, cluster: string, node: string, backupAt: number): NextStep =>
+  losingData(
+    commandStep(
+      `${condition}, restore the backup of ${formatUtcTime(backupAt)}: `,
+      SKEP.restoreLostNode(cluster, node),
+      ' (later writes are lost)',
+    ),
+  );
+
+export const isRestoreStep = ({ command }: NextStep): boolean => command?.split(' ').includes('--lost-node') === true;
+
+/** The condition of the steps for a node that `isDestroyed`. */
+export const sinceDestroyed = (node: string): string => `because ${node} no longer exists`;

@@ -59,14 +59,15 @@ function holdProblem({
 
 const DOWN_STATES: readonly string[] = ['unreachable', 'down', 'stopped'];
 
-/** In these phases skep starts, reboots and deletes machines. One that does not come up ends in a hold. */
-const CHANGING_PHASES: readonly Phase[] = ['Creating', 'Updating', 'Deleting', 'Deleted'];
+/** In these phases skep starts or deletes all machines. One that does not come up ends in a hold. */
+const CHANGING_PHASES: readonly Phase[] = ['Creating', 'Deleting', 'Deleted'];
 
-/** A node that an operator drained may be down. */
+/** A node that an operator drained may be down, and so may one that an update is changing. */
 function downNodeProblems({ nodes, phase }: ClusterStatus, explainedBy: string | undefined): readonly ClusterProblem[] {
   if (CHANGING_PHASES.includes(phase)) return [];
   return nodes
     .filter(({ state, down, aside }) => (DOWN_STATES.includes(state) || down) && !aside)
+    .filter(({ failed }) => failed ?? phase !== 'Updating')
     .map(({ name, state: own, down, message, services = {} }) => {
       const state = down ? 'down' : own;
       const summary = `node ${name} is ${state}${message ? `: ${message}` : ''}`;

@@ -54,6 +54,10 @@ export const nodeStatusSchema = z.strictObject({
     .optional()
     .describe('Checks that cannot run on this server, as in the notice CheckSkipped; if absent: none'),
   down: z.literal(true).optional().describe('Present only if the state is unknown and Docker reports the node as down'),
+  failed: z
+    .literal(true)
+    .optional()
+    .describe('Present only if Docker reports the node as down, and skep is not adding, restarting or removing it'),
   aside: z.literal(true).optional().describe('An operator drained or paused the node, and skep does not revert that'),
 });
 export type NodeStatus = z.output<typeof nodeStatusSchema>;

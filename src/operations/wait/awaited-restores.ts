@@ -13,6 +13,6 @@ export function unrequestedRestores({ metadata: { name }, status }: StatusFile):
   const summary = `${nameList(blocked.map(({ service }) => service))} ${blocked.length === 1 ? 'is' : 'are'} waiting for a restore`;
   const startEmptyHint = `To start a service without its data, run: ${SKEP.startEmpty(name, first.service)}`;
   return blocked.some(({ snapshot }) => snapshot)
-    ? `${summary}. ${startEmptyHint}. To restore, run: ${SKEP.restore(name)}`
+    ? `${summary}. To restore, run: ${SKEP.restore(name)}. ${startEmptyHint}`
     : `${summary}, but skep has no backup to offer: ${first.because}. ${startEmptyHint}`;
 }

@@ -79,6 +79,17 @@ describe('a request for a cluster whose skep is installed', () => {
     expect(output()).toContain('cannot find its controller');
   });
 
+  it("fails at once if the leader rejects the user's key", async () => {
+    const { run, servers, output } = await createInstalledHarness();
+    const original = servers.run;
+    servers.run = (machine, ...rest) =>
+      machine === 'm2' ? Promise.reject(new Error('Permission denied (publickey).')) : original(machine, ...rest);
+    expect([await run('resume', 'prod'), output()]).toEqual([
+      1,
+      expect.stringContaining('m2 leads prod, and does not'),
+    ]);
+  });
+
   it('names the error in the only spec if no cluster is given', async () => {
     const { run, dir, output } = await createInstalledHarness();
     await put(dir, 'clusters/prod.yaml', specOf('prod', `${RUNS_ON}  typo: 1\n`));

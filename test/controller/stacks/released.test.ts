@@ -54,7 +54,7 @@ describe('a released stack', () => {
 
     await declare(shopEntry(`${built}, released: true`));
     await until('Held');
-    expect(stack()?.because).toContain(SKEP.deploy('demo'));
+    expect(stack()?.because).toContain(SKEP.deploy('demo', 'shop'));
     const converted = (await store.read()).releaseOf('shop');
     expect(converted && (await publish(converted))).toBe('published');
     await rm(path('stacks'), { recursive: true });

@@ -115,6 +115,12 @@ describe('the swarm checks of skep doctor', () => {
     ]);
   });
 
+  it("advise no promotion that another skep's controller would undo", () => {
+    const seen = withMembers(({ hostname }) => (hostname === 'm3' ? null : {}));
+    const findings = wrongIn({ ...seen, managedBy: { owner: 'other', cluster: 'prod' } });
+    expect(findings.find(({ check }) => check === 'quorum')?.remediations).toEqual([]);
+  });
+
   it.each([
     ['one manager', ['m2', 'm3'], 'there is only one manager', ['skep docker NAME -- node promote w1 w2']],
     [

@@ -44,7 +44,7 @@ export function nextRequest(
   entries: Readonly<Record<string, ServiceBackupRecord>>,
   situation: LiveSituation,
 ): { readonly request: DataRequest; readonly decision: Exclude<Decision, { kind: 'wait' }> } | null {
-  for (const request of restoresFirst(pendingRequests(situation.record))) {
+  for (const request of inOrder(pendingRequests(situation.record), situation)) {
     const decision =
       situation.now > request.expiresAt
         ? refuse('the request expired before it could start')
@@ -58,12 +58,18 @@ export function nextRequest(
 
 /**
  * Puts the requests of services with a pending restore, undo or `--empty` before the others. Requests for one service
- * keep their order: a backup that was requested before a restore has the replaced data.
+ * keep their order: a backup that was requested before a restore has the replaced data. Among the others, dumps precede
+ * files, so that restored rows have their uploads.
  */
-function restoresFirst(requests: readonly DataRequest[]): readonly DataRequest[] {
+function inOrder(requests: readonly DataRequest[], { swarm }: LiveSituation): readonly DataRequest[] {
   const isUrgent = ({ service }: DataRequest): boolean =>
     requests.some((other) => other.service === service && other.ref.kind !== 'Backup');
-  return [...requests.filter(isUrgent), ...requests.filter((request) => !isUrgent(request))];
+  function rankOf(request: DataRequest): number {
+    if (isUrgent(request)) return 0;
+    const service = serviceNamed(request.service, swarm);
+    return service && backupMethodOf(service)?.way === 'files' ? 2 : 1;
+  }
+  return requests.toSorted((a, b) => rankOf(a) - rankOf(b));
 }
 
 /** Whether a restore, an undo or `--empty` could start if no operation were running. */

@@ -4,6 +4,7 @@ import { DURATION_PATTERN, durationMs } from '../../../model/cluster-spec/durati
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { copiesOfSources } from '../../../model/data/volumes.ts';
+import { STACK_LABEL } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -82,8 +83,28 @@ const awaitsFirstDump = (entries: Readonly<Record<string, ServiceBackupRecord>>,
   });
 
 /**
+ * Whether the files of this service wait for a dump of their stack that is due, or about to be after a restore. Each
+ * database delays them once, so frequent or failing dumps cannot starve them.
+ */
+function awaitsDueDump(
+  files: ServiceView,
+  entries: Readonly<Record<string, ServiceBackupRecord>>,
+  lastScheduledAt: number,
+  situation: LiveSituation,
+): boolean {
+  const own = entries[files.name];
+  return situation.swarm.services.some((service) => {
+    const entry = entries[service.name];
+    if (!own || !entry || service.labels[STACK_LABEL] !== files.labels[STACK_LABEL]) return false;
+    if ((backupMethodOf(service)?.way ?? 'files') === 'files' || !runningNode(service, entry, situation)) return false;
+    const isDue = backupDueAt(service, entry, lastScheduledAt) <= situation.now + AFTER_RESTORE_MS;
+    return isDue && (entry.triedAt ?? 0) < backupDueAt(files, own, lastScheduledAt);
+  });
+}
+
+/**
  * Starts the routine operation that is most urgent: pruning, then backups, then restore tests. Null if none is due.
- * Scheduled dumps precede the copies of files, so that every uploaded file that a restored row refers to is in the
+ * Dumps precede the copies of files, so that every uploaded file that a restored row refers to is in the
  * backup too.
  */
 export function nextRoutine(
@@ -126,6 +147,7 @@ export function nextRoutine(
       if (isDue) {
         const isDump = method.way !== 'files';
         if (!isDump && entry.scheduledAt === undefined && awaitsFirstDump(entries, situation)) return [];
+        if (!isDump && awaitsDueDump(service, entries, lastScheduledAt, situation)) return [];
         const transition = startBackup({ service, method, dataNode, entry, isScheduled }, situation);
         return [{ rank: isDump && isScheduled ? 1 : 2, triedAt: entry.triedAt ?? 0, transition }];
       }

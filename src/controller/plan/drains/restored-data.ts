@@ -1,5 +1,9 @@
 import { isBind, isCurrent, normalizeSource, type VolumeCopy } from '../../../model/data/volumes.ts';
+import { clearedBy } from '../../../model/diagnosis.ts';
+import type { Hold } from '../../../model/hold.ts';
 import type { InfrastructureView, Machine } from '../../../model/observed.ts';
+import { restoreStep } from '../../../model/problems/lost-data-node.ts';
+import type { ClusterRecord } from '../../../model/record.ts';
 import type { LocalDataItem } from '../../../model/swarm/local-data-item.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 
@@ -39,4 +43,32 @@ export function withoutRestoredData(
     return { ...machine, dataForRemoval };
   });
   return { ...infrastructure, machines };
+}
+
+/** Replaces the advice to copy the data of a lost server, which nobody can do, with its return or a restore. */
+export function withLostServerAdvice(
+  hold: Hold,
+  machine: Machine,
+  {
+    record,
+    swarm,
+    copies,
+  }: { readonly record: ClusterRecord; readonly swarm: SwarmView; readonly copies: readonly VolumeCopy[] },
+): Hold {
+  if (!isLostServer(machine, swarm)) return hold;
+  const backedUpAt = copies
+    .flatMap((copy) => (copy.disk?.node === machine.id && isCurrent(copy) ? copy.users : []))
+    .flatMap((service) => {
+      const entry = record.backups?.services[service];
+      return (entry?.notRestored ?? entry?.good)?.at ?? [];
+    });
+  return {
+    ...hold,
+    ...clearedBy(
+      `to lose no data, bring ${machine.id} back, and move its services`,
+      backedUpAt.length > 0 &&
+        restoreStep('if it is permanently lost', record.cluster, machine.id, Math.min(...backedUpAt)),
+      ...hold.nextSteps.filter(({ losesData }) => losesData),
+    ),
+  };
 }

@@ -12,6 +12,7 @@ import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { type DrainPolicy, planDrain } from '../drains/drain.ts';
 import { localDataHold } from '../drains/local-data.ts';
 import { tasksOn } from '../drains/placement.ts';
+import { withLostServerAdvice } from '../drains/restored-data.ts';
 import { servicesAwaitedOn } from '../drains/task-counts.ts';
 import { leavesBeforeReplacement } from '../healing/dead-instances.ts';
 import type { LeavingNode } from '../leaving-nodes.ts';
@@ -132,7 +133,8 @@ function planLeaving(
   const hold = operatorHold(situation.record.cluster, node, 'remove');
   if (hold) return hold;
   if (isManagerByRoleOnly) return dataHold ?? removeRoleOnlyManager(member);
-  if (replaced && member?.state === 'down') return remove(why);
+  if (replaced && member?.state === 'down')
+    return dataHold ? withLostServerAdvice(dataHold, machine, situation) : remove(why);
   if (replaced && machine.state === 'stopped' && member !== null)
     return { what: `the swarm does not report ${machine.id} as down yet`, recheckMs: UNREACHABLE_RECHECK_MS };
   if (member === null) {

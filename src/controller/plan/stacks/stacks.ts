@@ -166,7 +166,7 @@ function evaluateStack(
     withRecordedResult(service, situation.record.deployments?.[observed.name]),
   );
   if (!observed.desired.ok)
-    return unusableFilesPlan(observed.desired, situation.record.cluster, liveServices.length > 0);
+    return unusableFilesPlan(observed.desired, situation.record.cluster, observed.name, liveServices.length > 0);
   const stack: StackSituation = { observed, declared, desired: observed.desired.value, liveServices, situation };
   const blocker = stoppedForDataOperation(situation) ?? placedInBatch(dataSteps);
   // A deployment would start the service while its data must not be used.

@@ -14,7 +14,7 @@ import type { SwarmFinding } from './finding.ts';
  * Runs all swarm checks and sorts the findings by severity. Pure.
  *
  * @param spec the cluster spec if this skep manages the swarm. Remediations for nodes are then omitted, since the
- *   controller handles those
+ *   controller handles those. Another skep's controller would also undo a promotion or demotion
  */
 export function checkSwarm(
   inspection: SwarmInspection,
@@ -25,7 +25,9 @@ export function checkSwarm(
     ...checkSwarmNetwork(inspection),
     // On machines that skep creates, the provider controls the firewall.
     ...(spec === null || spec.spec.hosts ? checkExposure(inspection) : []),
-    ...checkMembers(inspection.swarm).map((finding) => (spec ? { ...finding, remediations: [] } : finding)),
+    ...checkMembers(inspection.swarm).map((finding) =>
+      spec || (inspection.managedBy && finding.check === 'quorum') ? { ...finding, remediations: [] } : finding,
+    ),
     ...checkRaftLog(inspection.swarm, spec),
     ...checkServices(inspection),
     ...checkClientAccess(inspection),

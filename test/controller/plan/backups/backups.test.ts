@@ -35,6 +35,22 @@ describe('scheduled backups', () => {
     expect(ways).toEqual(['postgres', 'files', 'postgres', 'files']);
   });
 
+  it.each(['requested', 'restored'])('dump a database before the files that were %s just before it', (how) => {
+    const world = aBackedUpWorld([aService('shop_app', { localData: ['pictures'], labels: FILES.labels }), DB]);
+    for (const service of ['shop_app', 'shop_db']) {
+      const { services = {} } = world.record().backups ?? {};
+      if (how === 'requested') world.request('save', { service });
+      else world.storeBackups({ services: { ...services, [service]: { ...services[service], swappedAt: world.now } } });
+      world.now += 20_000;
+    }
+    world.settle();
+    world.repeat(1, {}, MINUTE);
+    expect(world.begun.flatMap((action) => (action.kind === 'backup' ? action.way : []))).toEqual([
+      'postgres',
+      'files',
+    ]);
+  });
+
   it('are not overdue before the first one was due', () => {
     const world = aBackupWorld([DB], { ...BACKUPS, at: '* * * * *' });
     world.tasksRun = false;

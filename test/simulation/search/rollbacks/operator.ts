@@ -75,10 +75,9 @@ export function createReleaseOperator(stage: ScenarioContext) {
       const waits = command.startsWith('skep rollback ') ? ['--timeout', '5s'] : [];
       if (command.startsWith('skep restore ')) waits.push('--no-wait');
       const confirms = ASKS_FIRST.test(command) ? ['--yes-i-know', CLUSTER] : [];
-      const { code, text } =
-        command === SKEP.deploy(CLUSTER)
-          ? await shipImages(stage, CLUSTER)
-          : await screen.type([...command.split(' ').slice(1), ...waits, ...confirms]);
+      const { code, text } = command.startsWith(SKEP.deploy(CLUSTER))
+        ? await shipImages(stage, CLUSTER)
+        : await screen.type([...command.split(' ').slice(1), ...waits, ...confirms]);
       say(`${command} exits with ${code}: ${text.trim().replaceAll('\n', ' ')}`);
       if (isAdvice && code === 0)
         sim.record({ kind: 'followed', at: sim.clock.monotonic(), command, refusal: null, offersAlternative: false });

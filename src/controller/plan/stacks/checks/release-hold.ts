@@ -17,6 +17,7 @@ import type { StackPlan, StackSituation } from '../stack-plan.ts';
 export function unusableFilesPlan(
   desired: Extract<ObservedStack['desired'], { readonly ok: false }>,
   cluster: string,
+  stack: string,
   hasServices: boolean,
 ): StackPlan {
   const { problem } = desired;
@@ -25,7 +26,7 @@ export function unusableFilesPlan(
   if (desired.isReleaseMissing)
     return {
       state: 'Held',
-      ...diagnosed(problem, commandStep('run ', SKEP.deploy(cluster), ` in the project's directory${suffix}`)),
+      ...diagnosed(problem, commandStep('run ', SKEP.deploy(cluster, stack), ` in the project's directory${suffix}`)),
     };
   return desired.isEnvMissing
     ? {
@@ -67,7 +68,7 @@ export function undoneReleaseHold(stack: StackSituation, { rollback }: StackReco
     cause: 'the change of its entry would also deploy the release that was rolled back',
     details: ['no service was changed'],
     nextSteps: [
-      commandStep('undo that change, or release a correction with ', SKEP.deploy(cluster)),
+      commandStep('undo that change, or release a correction with ', SKEP.deploy(cluster, observed.name)),
       commandStep('or run ', SKEP.confirm(cluster, change), ' to deploy it anyway'),
     ],
     change,

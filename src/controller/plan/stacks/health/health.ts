@@ -1,17 +1,10 @@
 import type { StackDeclaration } from '../../../../model/cluster-spec/stacks-schema.ts';
 import { SKEP } from '../../../../model/commands.ts';
-import {
-  type Advice,
-  commandStep,
-  type Diagnosis,
-  diagnosed,
-  losingData,
-  safestFirst,
-} from '../../../../model/diagnosis.ts';
+import { type Advice, commandStep, type Diagnosis, diagnosed, safestFirst } from '../../../../model/diagnosis.ts';
 import { keptDiskAdvice } from '../../../../model/instance.ts';
 import { pinOf } from '../../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
-import { startEmptyStep } from '../../../../model/problems/lost-data-node.ts';
+import { isDestroyed, restoreStep, sinceDestroyed, startEmptyStep } from '../../../../model/problems/lost-data-node.ts';
 import { PULL_DENIED, REGISTRY_UNREACHABLE, TAG_MISSING } from '../../../../model/service/image-errors.ts';
 import { restingReplicasOf } from '../../../../model/service/recycling.ts';
 import { SHIPPED_IMAGE_HOST } from '../../../../model/shipped-images.ts';
@@ -155,18 +148,15 @@ function describePinnedWait(
       : `to lose no data, bring ${pinnedNode} back`;
   const entry = record.backups?.services[name];
   const keptDisk = keptDiskAdvice(infrastructure.keptDisks, pinnedNode);
-  const ifLost = keptDisk ? 'only if you give that disk up' : 'if that node is permanently lost';
-  if (entry?.good) {
-    const restore = commandStep(
-      `${ifLost}, restore its backup: `,
-      SKEP.restoreLostNode(record.cluster, pinnedNode),
-      ' (the writes since that backup are lost)',
-    );
-    return diagnosed(waiting, keptDisk ?? check, losingData(restore));
-  }
+  const isGone = isDestroyed(pinnedNode, infrastructure, record.spec);
+  const withoutLoss = !isGone && (keptDisk ?? check);
+  const ifGivenUp = keptDisk ? 'only if you give that disk up' : 'if that node is permanently lost';
+  const ifLost = isGone ? sinceDestroyed(pinnedNode) : ifGivenUp;
+  if (entry?.good)
+    return diagnosed(waiting, withoutLoss, restoreStep(ifLost, record.cluster, pinnedNode, entry.good.at));
   return diagnosed(
     waiting,
-    keptDisk ?? check,
+    withoutLoss,
     // The repository may have backups of an earlier swarm.
     entry && commandStep(`${ifLost}, look for a backup with `, SKEP.listBackups(record.cluster, name)),
     startEmptyStep(entry ? 'without one' : ifLost),

@@ -74,6 +74,25 @@ describe('a deployment of a built image', () => {
     expect(cluster.holders(V2)).toEqual(await namesOf(cluster.sim));
   });
 
+  it('reaches a returning node at once, although earlier copies and the first listing have failed', async () => {
+    const cluster = await aBuiltCluster();
+    const { sim, full, closed } = cluster;
+    const node = await one(sim, 'web');
+    full.add(node);
+    await cluster.setOn([node], V1, false);
+    await cluster.reconcileFor(160_000);
+    await sim.acts.freeze(sim.cluster, node);
+    await cluster.reconcileFor(5_000);
+    await sim.acts.thaw(sim.cluster, node);
+    full.clear();
+    closed.add(node);
+    await cluster.reconcileFor(20_000);
+    expect((await sim.pass()).nextMs).toBe(2_000);
+    closed.clear();
+    await cluster.reconcileFor(10_000);
+    expect(cluster.holders(V1)).toContain(node);
+  });
+
   it('is not checked on the nodes again, unless its service has data', async () => {
     const cluster = await aBuiltCluster();
     const start = vi.spyOn(Reflect.get(cluster.sim.ports, 'stacks') as StackDeployer, 'start');

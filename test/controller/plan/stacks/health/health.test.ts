@@ -17,7 +17,11 @@ import {
 
 const GOOD = { since: 0, good: { id: 'a', at: 0, bytes: 1 } };
 
-function problemOf(member: Partial<Member>, services = {}, machines: readonly Machine[] = []): string | null {
+function problemOf(
+  member: Partial<Member>,
+  services = {},
+  machines: readonly Machine[] = [aMachine('w1')],
+): string | null {
   const db = aService('db', { replicas: 1, labels: { 'skep.home': 'w1' } });
   const swarm = aSwarm({ members: [aMember('w1', member)], services: [db], tasks: [] });
   const situation = {
@@ -37,6 +41,15 @@ describe('a service that waits for the node with its data', () => {
     ));
 
   it.each([
+    [{ db: GOOD }, 'restore the backup'],
+    [{}, 'start with an empty volume'],
+  ])('is not advised to bring back a machine that no longer exists', (services, advice) =>
+    expect(problemOf({ state: 'down' }, services, [])).toContain(
+      `its data is); because w1 no longer exists, ${advice}`,
+    ),
+  );
+
+  it.each([
     ['stopped', /its data is; that instance is only stopped\)$/],
     ['unknown', /its data is\); first check in EC2 whether that instance is only stopped; if that node is permanently/],
   ] as const)('is not given up while its EC2 instance is %s', (state, advice) =>
@@ -47,7 +60,7 @@ describe('a service that waits for the node with its data', () => {
     [
       'has a backup',
       { db: GOOD },
-      /lost, restore its backup: skep restore demo --lost-node w1 \(the writes since that backup are lost\)$/,
+      /lost, restore the backup of 1970-01-01 00:00:00 UTC: skep restore demo --lost-node w1 \(later writes are lost\)$/,
     ],
     [
       'may have one of an earlier swarm',
