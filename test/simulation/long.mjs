@@ -33,6 +33,16 @@ const MAX_HEAP_BYTES = 1e9;
 const MAX_PORTION = 50;
 const FIXED_SEEDS = JSON.parse(readFileSync(new URL('fixed-seeds.json', import.meta.url), 'utf8'));
 
+/** One line for each cluster that the schedule leaves neither Ready nor deleted, with its last hold. */
+function describeUnready(seed, { trace }) {
+  return [...(trace?.end?.statuses ?? [])].flatMap(([name, { status }]) => {
+    if (['Ready', 'Deleted'].includes(status.phase)) return [];
+    const hold = status.holds.toSorted((a, b) => a.since.localeCompare(b.since)).at(-1);
+    const cause = hold ? `${hold.reason}: ${hold.what}, because ${hold.why}` : `no hold: ${status.because}`;
+    return `seed ${seed} leaves ${name} ${status.phase}. ${cause}`;
+  });
+}
+
 /** Runs each portion of seeds that the parent process sends, and replies with its counts. */
 async function work() {
   const [{ runSchedule }, { addRan, noCounts }] = await Promise.all(
@@ -41,14 +51,17 @@ async function work() {
   process.on('disconnect', () => process.exit(0));
   process.on('message', async (seeds) => {
     const counts = noCounts();
+    const unready = [];
     for (const seed of seeds) {
       try {
-        addRan(counts, await runSchedule(seed));
+        const ran = await runSchedule(seed);
+        addRan(counts, ran);
+        unready.push(...describeUnready(seed, ran));
       } catch (error) {
         counts.broken.push({ seed, invariant: 'a fault of the program', why: error.stack });
       }
     }
-    process.send({ counts, isFull: process.memoryUsage().heapUsed > MAX_HEAP_BYTES });
+    process.send({ counts, unready, isFull: process.memoryUsage().heapUsed > MAX_HEAP_BYTES });
   });
   process.send({ counts: noCounts(), isFull: false });
 }
@@ -89,7 +102,8 @@ async function all(seeds, processes) {
     const child = fork(fileURLToPath(import.meta.url), ['--work', `--${kind}`]);
     let portion = nextPortion();
     let hasStarted = false;
-    child.on('message', ({ counts, isFull }) => {
+    child.on('message', ({ counts, unready = [], isFull }) => {
+      for (const line of unready) console.log(line);
       // Printed at once, so that a failure can be examined while the search continues.
       for (const { seed, invariant, why } of counts.broken) console.log(`seed ${seed} broke ${invariant}: ${why}`);
       addCounts(sum, counts);

@@ -103,6 +103,17 @@ describe('skep backup --to', () => {
     expect(await (await aSite({ phase })).run()).toBe(code),
   );
 
+  it('dumps a database before it copies files', async () => {
+    const site = await aSite({
+      backups: [aBackup('shop_app', { way: 'files' }), aBackup('shop_db', { way: 'postgres' })],
+    });
+    await site.run();
+    expect((await site.intents()).toSorted((a, b) => a.at - b.at).map(({ service }) => service)).toEqual([
+      'shop_db',
+      'shop_app',
+    ]);
+  });
+
   it('declares nothing until the password is stored elsewhere, and then keeps that password', async () => {
     const site = await aSite();
     site.operator.answer = 'no';

@@ -4,6 +4,7 @@ import { diceOf } from '../../../src/simulation/dice.ts';
 import type { ScenarioResult } from '../../../src/simulation/run-schedule.ts';
 import type { EventKind, Scenario } from '../../../src/simulation/scenario.ts';
 import { reconcileEntriesOf } from '../../../src/simulation/trace.ts';
+import { startsFromInit } from '../search/hosts/draw-fleet.ts';
 import { drawDataIncident } from '../search/operator/data-incidents.ts';
 import { generateOperatorScenario } from '../search/operator/generate-schedule.ts';
 import { checkScenario } from '../search/run-schedule.ts';
@@ -11,6 +12,7 @@ import { checkScenario } from '../search/run-schedule.ts';
 /** The first drawn schedule with this incident, without everything that is not needed for it. */
 function storyWith(kind: EventKind['kind'], needs: readonly EventKind['kind'][] = []): Scenario {
   for (let seed = 1; seed < 500; seed += 1) {
+    if (startsFromInit(seed)) continue;
     const story = generateOperatorScenario(seed);
     if (!story.events.some(({ what }) => what.kind === kind)) continue;
     if (story.peoplesSwarm || story.hosts?.some(({ of }) => of !== undefined)) continue;

@@ -2,6 +2,7 @@ import { minCountOf } from '../../../../src/model/cluster-spec/pool-count.ts';
 import { MANAGERS } from '../../../../src/model/ids.ts';
 import type { Dice } from '../../../../src/simulation/dice.ts';
 import type { NewHost } from '../../../../src/simulation/scenario.ts';
+import { anInitSpec } from '../../../support/hosts/init-spec.ts';
 import { drawSpec, type Written } from '../draw-spec.ts';
 
 type Line = NonNullable<Written['spec']['hosts']>['machines'][number];
@@ -42,6 +43,39 @@ export function drawFleet(dice: Dice, name: string): Fleet {
       ...(others && line === owned && { of: others }),
     })),
   };
+}
+
+/** The server that an operator adds later. */
+const UNLISTED = 's9';
+
+/** Half of the seeds. The others include those in fixed-seeds.json that once failed, which keep their schedules. */
+export const startsFromInit = (seed: number): boolean => [1, 3, 4, 7].includes(seed % 8);
+
+/** Draws a cluster as `skep init` declares it: without a spare server, and with `health.replace: false`. */
+export function drawInitFleet({ pick }: Dice, name: string): Fleet {
+  const [managers, workers] = pick([
+    [1, 0],
+    [1, 1],
+    [1, 1],
+    [3, 0],
+    [3, 0],
+    [3, 1],
+    [3, 2],
+  ] as const);
+  const names = Array.from({ length: managers + workers }, (_, i) => `s${i + 1}`);
+  return {
+    spec: withEngine(anInitSpec(name, names.slice(0, managers), names.slice(managers)), OLD),
+    hosts: [...names, UNLISTED].map((host) => ({ name: host, zone: 'default', engineVersion: OLD })),
+  };
+}
+
+/** The edit of a later `skep init`: the third server makes three managers, and any other replaces the first one. */
+export function withNewServer(doc: Written): Written {
+  const lines = linesOf(doc);
+  const added = { name: UNLISTED, ssh: UNLISTED, pool: MANAGERS };
+  if (lines.length !== 2) return withLines(doc, [added, ...lines.slice(1)]);
+  const managers = [...lines.map((line) => ({ ...line, pool: MANAGERS })), added];
+  return withLines(withSpec(doc, { managers: { count: 3 } }), managers);
 }
 
 function linesFor({ pick }: Dice, pool: string | null, count: number): readonly Line[] {

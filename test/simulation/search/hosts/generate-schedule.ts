@@ -15,6 +15,7 @@ import { edit } from '../drawn-documents.ts';
 import { drawServices } from '../generate-schedule.ts';
 import {
   drawFleet,
+  drawInitFleet,
   type Fleet,
   linesOf,
   moved,
@@ -23,6 +24,7 @@ import {
   withCare,
   withEngine,
   withNetworkRepair,
+  withNewServer,
   withoutOne,
 } from './draw-fleet.ts';
 
@@ -43,10 +45,11 @@ const NETWORK_STREAM = 0x4e7;
 /** So long after the last fault of a network everything is told. */
 const TOLD_MS = 5 * MINUTE;
 
-export function generateHostScenario(seed: number): Scenario {
+/** @param isFromInit the cluster starts from the spec that `skep init` writes */
+export function generateHostScenario(seed: number, isFromInit = false): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { chance, pick, between } = dice;
-  const drawn = drawFleet(dice, 'alpha');
+  const drawn = (isFromInit ? drawInitFleet : drawFleet)(dice, 'alpha');
   const careDice = diceOf(seededRandom(seed ^ CARE_STREAM));
   const isCaredFor = careDice.chance(0.5);
   const caredFor = isCaredFor ? { ...drawn, spec: withCare(drawn.spec) } : drawn;
@@ -62,7 +65,7 @@ export function generateHostScenario(seed: number): Scenario {
       deed: { kind: 'deploy', service } as const,
     })),
     ...(isAdopted ? [{ at: between(2_000, 30_000), deed: { kind: 'adopt' } as const }] : []),
-    ...drawChanges(dice, fleet.spec, quietAt),
+    ...(isFromInit && chance(0.4) ? drawNewServer : drawChanges)(dice, fleet.spec, quietAt),
     ...drawTrouble(dice, quietAt),
     ...(isCaredFor ? drawRestarts(careDice, quietAt) : []),
     ...(hasNetworkFaults ? drawNetworkFaults(networkDice, quietAt) : []),
@@ -128,6 +131,20 @@ function swarmOf({ spec }: Fleet): NonNullable<Scenario['peoplesSwarm']> {
 interface Timed {
   readonly at: number;
   readonly deed: EventKind;
+}
+
+/** An operator adds a server. If it replaces one of three managers, that one is down, and may return. */
+function drawNewServer({ between, pick }: Dice, before: Written, quietAt: number): readonly Timed[] {
+  const at = between(STANDS_MS + 30_000, quietAt);
+  const first = { roll: 0, role: 'any' } as const;
+  const loss = pick<EventKind>([
+    { kind: 'kill', ...first },
+    { kind: pick(['outage', 'cut'] as const), ...first, ms: between(MINUTE, 8 * MINUTE) },
+  ]);
+  return [
+    ...(linesOf(before).length > 2 ? [{ at: at - 30_000, deed: loss }] : []),
+    { at, deed: edit(withNewServer(before)) },
+  ];
 }
 
 /** Most schedules upgrade the engines, since only hosts have such upgrades. */

@@ -4,6 +4,7 @@ import type { EventKind, Scenario, TimedEvent } from '../../../../src/simulation
 import { generateCloudScenario } from '../cloud/generate-schedule.ts';
 import { STANDS_MS } from '../draw-arc.ts';
 import { generateScenario } from '../generate-schedule.ts';
+import { startsFromInit } from '../hosts/draw-fleet.ts';
 import { generateHostScenario } from '../hosts/generate-schedule.ts';
 import { generateStackScenario } from '../stacks/generate-schedule.ts';
 import { drawDataIncident } from './data-incidents.ts';
@@ -26,11 +27,12 @@ export function generateOperatorScenario(seed: number): Scenario {
   const { between, chance, pick } = dice;
   if (seed % STACKS_IN === 0) return drawEndingServices(seed, dice);
   if (seed % STACKS_IN === 6) return drawDataIncident(seed, dice);
-  const story = chance(0.5)
-    ? generateHostScenario(seed)
-    : chance(0.3)
-      ? generateCloudScenario(seed)
-      : generateScenario(seed);
+  const story =
+    chance(0.5) || startsFromInit(seed)
+      ? generateHostScenario(seed, startsFromInit(seed))
+      : chance(0.3)
+        ? generateCloudScenario(seed)
+        : generateScenario(seed);
   const own = story.hosts ? drawSilence(dice) : story.isRented ? drawForgetting(dice) : drawMissingDocument(dice);
   const operator = { at: pick(['terminal', 'terminal', 'page'] as const), everyMs: between(5_000, MINUTE) };
   const all = [
