@@ -113,7 +113,7 @@ it.each([
   ['new machines', /^skep move alpha shop_/],
   ['lost node', /^skep restore alpha --lost-node /],
   ['rebuilt swarm', /^skep restore alpha shop_\w+$/],
-  ['unsent image', /^skep deploy alpha$/],
+  ['unsent image', /^skep deploy alpha --name site$/],
 ] as const)('the advice after this incident leads to a healthy cluster: %s', async (incident, command) => {
   const ran = await checkScenario(drawDataIncident(1, diceOf(seededRandom(1)), incident));
   expect(ran.broken).toEqual([]);

@@ -86,7 +86,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ...(plan.isUnseen && { isUnseen: plan.isUnseen }),
       ...(lastHealthy && { lastHealthy }),
       ...(rollback && { rollback }),
-      ...(plan.rollbackTargets && { rollbackTargets: withLostImages(plan.rollbackTargets, situation) }),
+      ...(plan.rollbackTargets && { rollbackTargets: withLostImages(observed.name, plan.rollbackTargets, situation) }),
       ...(rollbackRequest && { rollbackRequest }),
       ...(plan.lateFailure && { lateFailure: plan.lateFailure }),
       ...(notices.length > 0 && { notices }),

@@ -10,7 +10,7 @@ const ABOUT = [
   'skep move',
   'skep restore',
   'skep restore --lost-node',
-  'skep deploy',
+  'skep deploy --name',
   'the button resume',
   'the button pause',
 ];

@@ -45,21 +45,32 @@ export function lostImagesOf(stack: StackSituation, names: readonly string[]): s
   return lost.length > 0 ? lostImageCause(lost.map(({ service }) => service.name)) : undefined;
 }
 
-const rebuildAdvice = (situation: Situation): NextStep =>
-  commandStep('to return to that version, check out its source code and run ', SKEP.deploy(situation.desired.cluster));
+const rebuildAdvice = (stack: string, situation: Situation): NextStep =>
+  commandStep(
+    'to return to that version, check out its source code and run ',
+    SKEP.deploy(situation.desired.cluster, stack),
+  );
 
-const resendAdvice = (situation: Situation): NextStep =>
-  commandStep('to build and send it, run ', SKEP.deploy(situation.desired.cluster), " in the project's directory");
+const resendAdvice = (stack: string, situation: Situation): NextStep =>
+  commandStep(
+    'to build and send it, run ',
+    SKEP.deploy(situation.desired.cluster, stack),
+    " in the project's directory",
+  );
 
 /**
  * Marks each rollback step that needs a lost image as refused, so that the status offers no rollback that cannot start.
  */
-export function withLostImages(targets: readonly RollbackTarget[], situation: Situation): RollbackTarget[] {
+export function withLostImages(
+  stack: string,
+  targets: readonly RollbackTarget[],
+  situation: Situation,
+): RollbackTarget[] {
   return targets.map((target) => ({
     ...target,
     steps: target.steps.map((step) =>
       step.refusal === undefined && isImageLost(step.to, situation)
-        ? { ...step, refusal: `${lostImageCause([step.service])}; ${rebuildAdvice(situation).text}` }
+        ? { ...step, refusal: `${lostImageCause([step.service])}; ${rebuildAdvice(stack, situation).text}` }
         : step,
     ),
   }));
@@ -74,7 +85,7 @@ export function imageGate(stack: StackSituation, names: readonly string[]): Stac
   if (!situation.images) return null; // a forecast assumes that the nodes have them
   const lost = lostImagesOf(stack, names);
   if (lost !== undefined)
-    return { state: 'Held', ...diagnosed(lost, resendAdvice(situation)), recheckMs: STACK_RECHECK_MS };
+    return { state: 'Held', ...diagnosed(lost, resendAdvice(observed.name, situation)), recheckMs: STACK_RECHECK_MS };
   const lacking = builtServicesOf(stack, names).flatMap(({ service, image }) =>
     eligibleNodesOf(service, stack).flatMap(({ machine, hostname }) => {
       const listing = imagesOn(situation, machine);
@@ -131,13 +142,16 @@ export function lostImageNoticesOf(
     lostImages.push({
       kind: 'BuiltImageLost',
       what: `${causeOf(lostRunning)}, so no new task can start`,
-      ...remediedBy(resendAdvice(situation)),
+      ...remediedBy(resendAdvice(name, situation)),
     });
   if (lostInTarget.length > 0)
     lostImages.push({
       kind: 'RollbackImageLost',
       what: `stack ${name} cannot be rolled back, because ${causeOf(lostInTarget)} in the last healthy deployment`,
-      ...remediedBy(rebuildAdvice(situation), 'after the next release, the running version is the rollback target'),
+      ...remediedBy(
+        rebuildAdvice(name, situation),
+        'after the next release, the running version is the rollback target',
+      ),
     });
   return { lostImages };
 }

@@ -146,7 +146,7 @@ function retryStepsOf({ declared, situation }: StackSituation): readonly NextSte
     commandStep(`${before}or `, SKEP.retry(cluster, `stack/${declared.name}`), ' retries the deployment');
   return isReleased(declared)
     ? [
-        commandStep('release a correction with ', SKEP.deploy(cluster)),
+        commandStep('release a correction with ', SKEP.deploy(cluster, declared.name)),
         retry(isFollowing ? 'a new image for the tag ' : ''),
       ]
     : [retry(`${isFollowing ? 'a new image for the tag, ' : ''}a change to its files `)];

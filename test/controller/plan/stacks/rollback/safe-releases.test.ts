@@ -40,7 +40,10 @@ it('a stack with released: true is retried with skep deploy, because a commit do
     situation: { record: { cluster: 'demo' } },
   };
   const { nextSteps } = untilTimeout({ cause: 'no task runs' }, 1_000, stack as never);
-  expect(nextSteps?.map(({ command }) => command)).toEqual(['skep deploy demo', 'skep retry demo --stack shop']);
+  expect(nextSteps?.map(({ command }) => command)).toEqual([
+    'skep deploy demo --name shop',
+    'skep retry demo --stack shop',
+  ]);
 });
 
 describe('a version that crashes', () => {
