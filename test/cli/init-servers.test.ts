@@ -261,7 +261,9 @@ describe('the third server', () => {
   it('makes three managers if the operator accepts the offer', async () => {
     const site = await anInitSite(['s1'], ['s2']);
     site.world.constraints = { shop_db: ['node.hostname==s2'], shop_agent: ['node.role==manager'] };
+    site.world.status = { nodeLoss: [{ node: 's2', services: [{ name: 'shop_db', reason: 'Data' }] }] };
     expect(await site.type('init s3', 'y', 'yes'), site.output()).toBe(0);
+    expect(site.stdout.text()).toContain('If s2 fails, shop_db');
     expect(entriesOf(site)).toEqual(['s1 managers', 's2 managers', 's3 managers']);
     expect(site.sentSpec().spec).toMatchObject({ managers: { count: 3 }, workers: [{ count: 0 }] });
   });

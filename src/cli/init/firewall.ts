@@ -1,6 +1,7 @@
 import { confirm } from '../../base/confirm.ts';
 import { CliError } from '../../base/exit.ts';
 import { ON_SERVER } from '../../model/commands.ts';
+import { crossesPublicNetwork } from '../../model/exposure/swarm-exposure.ts';
 import { isPublic } from '../../model/hosts/public-address.ts';
 import { blockedAddresses, checkFirewalls } from '../../operations/init/firewall-rules.ts';
 import type { InitRun } from '../../operations/init/steps.ts';
@@ -76,7 +77,7 @@ export async function describeFirewalls(run: InitRun, opened: OpenServers): Prom
 /** For the plan of a run after which servers exchange traffic over public addresses. */
 export function cleartextWarning(run: InitRun): readonly string[] {
   const { addresses, servers, addressPool } = run.plan;
-  if (!changesNodes(run) || addresses.length < 2 || !addresses.some(isPublic)) return [];
+  if (!changesNodes(run) || !crossesPublicNetwork(addresses)) return [];
   const [{ name, address, addresses: own }] = servers;
   const hasUnusedNetwork = addressPool === null && isPublic(address) && !own.every(isPublic);
   return [

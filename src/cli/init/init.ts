@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
+import { findCopies } from '../../install/managers/find-copies.ts';
 import { SKEP } from '../../model/commands.ts';
 import { fingerprint, VERIFY_HOST_KEY_HINT } from '../../model/hosts/host-key.ts';
 import { isPublic } from '../../model/hosts/public-address.ts';
@@ -14,9 +15,11 @@ import { LOG_LIMIT } from '../../model/swarm/log-rotation.ts';
 import { assertMayPush, keepsOtherSpec } from '../../operations/init/controller-files.ts';
 import { getsLogRotation, type PlacedServer } from '../../operations/init/facts.ts';
 import { type InitRequest, inspect } from '../../operations/init/inspect.ts';
+import { statusOf } from '../../operations/init/installed-controller.ts';
 import { planInit } from '../../operations/init/plan.ts';
 import * as steps from '../../operations/init/steps.ts';
 import { confirmLost } from '../../operations/recover/confirm-lost.ts';
+import { describeNodeLosses } from '../../report/node-loss.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
 import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
@@ -281,10 +284,12 @@ async function summaryOf(run: steps.InitRun, opened: OpenServers, isOnlyCluster:
   const oneManager = isSingle
     ? 'With one server, a reboot is an outage, and losing it loses all data that has no backup. The controller cannot alert you while that server is down.'
     : 'With one manager, nothing is deployed or healed while it is down. For three managers, see docs/guides/more-servers.md.';
+  const status = isSingle ? null : statusOf((await findCopies(opened, run.context)).leader, cluster);
   const hasReceivers = FILE_SET_PATHS.notify in (run.facts.files ?? {});
   return [
     `✓ ${cluster} is ready: ${plural(run.plan.addresses.length, 'server')}, ${plural(count, 'manager')}. The controller runs there, so you can switch this computer off.`,
     ...(count === 1 ? [oneManager] : []),
+    ...describeNodeLosses(status?.nodeLoss, run.context.clock.now()),
     spec.backups
       ? `Backups go to ${spec.backups.to}.`
       : `There are no backups. After the first deployment: ${SKEP.firstBackup(cluster, 'REPOSITORY')}`,

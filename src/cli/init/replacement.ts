@@ -12,6 +12,7 @@ import type { PlacedServer, Replacement } from '../../operations/init/facts.ts';
 import { statusOf } from '../../operations/init/installed-controller.ts';
 import { dataHoldOf, evaluateReplacement } from '../../operations/init/replacement-progress.ts';
 import type { InitRun } from '../../operations/init/steps.ts';
+import { describeNodeLosses } from '../../report/node-loss.ts';
 import { printable } from '../../report/printable.ts';
 import { span, timeOfDay } from '../../report/time.ts';
 import { printStderr } from '../command.ts';
@@ -109,6 +110,7 @@ export async function finishReplacement(
       `  To continue: ${release}`,
     ]),
     ...(awaiting.length > 0 ? [`Waiting for a restore: ${awaiting.join(', ')}. Run: ${SKEP.restore(cluster)}`] : []),
+    ...describeNodeLosses(status.nodeLoss, context.clock.now()),
     `Update ${hosts.length > 0 ? `the DNS records of ${hosts.join(', ')}` : 'your DNS records'}: add ${successor.name} (${address}), and remove the lost server.`,
     `Colleagues and pipelines need their SSH keys on ${successor.name}, and the new spec: commit ${located.file.shown}.`,
   ];

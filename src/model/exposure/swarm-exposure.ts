@@ -23,12 +23,17 @@ export function hasOpenSwarmPorts(
   members: readonly string[],
   dataPort: number,
 ): boolean {
-  // The address of a removed server may have another owner by now.
-  const isLimited =
-    limit?.sources.every((source) => members.includes(source)) &&
-    ['2377/tcp', '7946/tcp', '7946/udp', `${dataPort}/udp`].every((port) => limit.ports.includes(port));
-  return !isLimited && own.some(isPublic);
+  return !limitsSwarmPorts(limit, members, dataPort) && own.some(isPublic);
 }
+
+/** Whether the rules admit only members to every swarm port. The address of a removed server may have another owner by now. */
+export const limitsSwarmPorts = (
+  limit: DataPlane['swarmPortLimit'],
+  members: readonly string[],
+  dataPort: number,
+): boolean =>
+  limit?.sources.every((source) => members.includes(source)) === true &&
+  ['2377/tcp', '7946/tcp', '7946/udp', `${dataPort}/udp`].every((port) => limit.ports.includes(port));
 
 /** Undefined if nothing is exposed. A server whose rules were not read keeps its `previous` result. */
 export function swarmExposureOf(

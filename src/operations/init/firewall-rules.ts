@@ -1,5 +1,6 @@
 import { type CandidateServer, inspectServer } from '../../install/managers/inspect-server.ts';
 import { failuresOf, type ServerAccess } from '../../install/managers/server-scripts.ts';
+import { limitsSwarmPorts } from '../../model/exposure/swarm-exposure.ts';
 import type { ServerEntry } from '../../providers/servers.ts';
 import { parseSwarmPortLimit } from '../../providers/swarm/network/parse-data-plane.ts';
 
@@ -14,13 +15,13 @@ export function blockedAddresses({ firewallRules }: CandidateServer, addresses: 
 function problemOf(server: CandidateServer, addresses: readonly string[], dataPathPort: number): string | null {
   if (server.firewallRules === null) return 'skep could not read its firewall rules';
   const limit = parseSwarmPortLimit(server.firewallRules);
-  const ports = ['2377/tcp', '7946/tcp', '7946/udp', `${dataPathPort}/udp`];
-  if (!limit || ports.some((port) => !limit.ports.includes(port)))
-    return "it lacks the rules that limit the swarm's ports";
   const blocked = blockedAddresses(server, addresses);
   if (blocked.length > 0) return `its rules block ${blocked.join(', ')}`;
-  const others = limit.sources.filter((source) => !addresses.includes(source));
-  return others.length > 0 ? `its rules still admit ${others.join(', ')}` : null;
+  if (limitsSwarmPorts(limit, addresses, dataPathPort)) return null;
+  const others = limit?.sources.filter((source) => !addresses.includes(source)) ?? [];
+  return others.length > 0
+    ? `its rules still admit ${others.join(', ')}`
+    : "it lacks the rules that limit the swarm's ports";
 }
 
 /** One line for each server whose rules do not admit exactly these addresses, or could not be read. */

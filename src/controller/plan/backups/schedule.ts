@@ -97,7 +97,7 @@ function awaitsDueDump(
     const entry = entries[service.name];
     if (!own || !entry || service.labels[STACK_LABEL] !== files.labels[STACK_LABEL]) return false;
     if ((backupMethodOf(service)?.way ?? 'files') === 'files' || !runningNode(service, entry, situation)) return false;
-    const isDue = backupDueAt(service, entry, lastScheduledAt) <= situation.now + AFTER_RESTORE_MS;
+    const isDue = backupDueAt(service, entry, lastScheduledAt, situation) <= situation.now + AFTER_RESTORE_MS;
     return isDue && (entry.triedAt ?? 0) < backupDueAt(files, own, lastScheduledAt);
   });
 }
