@@ -98,7 +98,7 @@ function awaitsDueDump(
     if (!own || !entry || service.labels[STACK_LABEL] !== files.labels[STACK_LABEL]) return false;
     if ((backupMethodOf(service)?.way ?? 'files') === 'files' || !runningNode(service, entry, situation)) return false;
     const isDue = backupDueAt(service, entry, lastScheduledAt, situation) <= situation.now + AFTER_RESTORE_MS;
-    return isDue && (entry.triedAt ?? 0) < backupDueAt(files, own, lastScheduledAt);
+    return isDue && (entry.triedAt ?? 0) < backupDueAt(files, own, lastScheduledAt, situation);
   });
 }
 
