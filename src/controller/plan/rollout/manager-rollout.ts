@@ -43,9 +43,7 @@ export function planManagerRollout(
   const inRaft = order.filter(({ member }) => member?.manager || member?.role === 'manager');
   const leaderLast = [...inRaft.filter((node) => !isLeader(node)), ...inRaft.filter(isLeader)];
   const excessCount = inRaft.length - pool.count;
-  const held = new Set(
-    excessCount > 0 ? inRaft.filter((node) => isRemovalHeld(record.cluster, node, pool, swarm)) : [],
-  );
+  const held = new Set(excessCount > 0 ? inRaft.filter((node) => isRemovalHeld(record, node, pool, swarm)) : []);
   // Every outdated manager retires first, then as many others as still exceed the declared count, held ones last.
   const retiring = leaderLast
     .sort((a, b) => Number(outdated.has(b)) - Number(outdated.has(a)) || Number(held.has(a)) - Number(held.has(b)))

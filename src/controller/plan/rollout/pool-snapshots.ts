@@ -1,7 +1,9 @@
+import { unpackCopies } from '../../../model/data/volumes.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import { isOutdated } from '../../../model/machine-hash.ts';
+import type { ClusterRecord } from '../../../model/record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { drainSafetyHold } from '../drains/drain.ts';
@@ -58,7 +60,7 @@ export function poolSnapshotsOf(situation: LiveSituation, nodes: readonly Node[]
     }
     const excess =
       idleExcess(pool, poolNodes, idle.get(pool.name)) ??
-      excessOf(record.cluster, pool, sortByRemovalOrder(poolNodes, outdated), outdated, swarm);
+      excessOf(record, pool, sortByRemovalOrder(poolNodes, outdated), outdated, swarm);
     const hasUpToDateNode = [...available].some((node) => !outdated.has(node));
     return { pool, poolNodes, available, outdated, replaceable, holds, excess, hasUpToDateNode };
   });
@@ -79,7 +81,7 @@ const idleExcess = (
  * outdated nodes and among the others, held nodes are picked last, because they would block the removal of the others.
  */
 function excessOf(
-  cluster: string,
+  record: ClusterRecord,
   pool: DesiredPool,
   order: readonly Node[],
   outdated: ReadonlySet<Node>,
@@ -91,20 +93,33 @@ function excessOf(
     const held: Node[] = [];
     for (const node of group) {
       if (selected.length >= count) break;
-      (isRemovalHeld(cluster, node, pool, swarm) ? held : selected).push(node);
+      (isRemovalHeld(record, node, pool, swarm) ? held : selected).push(node);
     }
     selected.push(...held.slice(0, Math.max(0, count - selected.length)));
   }
   return selected;
 }
 
-/** Whether an operator or a drain safety check would hold the removal of this node. */
-export function isRemovalHeld(cluster: string, node: Node, pool: DesiredPool, swarm: SwarmView): boolean {
+/**
+ * Whether an operator or a drain safety check would hold the removal of this node. The verification of a move does not
+ * count: its source is worth waiting for, because the data was moved so that this node can go.
+ */
+export function isRemovalHeld(
+  { cluster, data }: ClusterRecord,
+  node: Node,
+  pool: DesiredPool,
+  swarm: SwarmView,
+): boolean {
   const { machine, member } = node;
   if (member === null || isLeaving(node)) return machine.standby !== undefined;
+  const moved = data
+    ? unpackCopies(data).filter(({ disk, unverified }) => unverified && disk?.node === member.hostname)
+    : [];
+  const localData = machine.localData?.filter(({ name }) => !moved.some(({ source }) => source === name));
+  const afterMoves = localData ? { ...machine, localData } : machine;
   return (
     operatorHold(cluster, node, 'remove') !== null ||
-    drainSafetyHold(cluster, { machine, member, swarm, pool, intent: 'remove' }) !== null
+    drainSafetyHold(cluster, { machine: afterMoves, member, swarm, pool, intent: 'remove' }) !== null
   );
 }
 

@@ -3,7 +3,7 @@ import type { ServiceBackupRecord } from '../../../../src/model/data/backups.ts'
 import { packCopies, unpackCopies } from '../../../../src/model/data/volumes.ts';
 import type { Observed } from '../../../../src/model/observed.ts';
 import { STACK_LABEL } from '../../../../src/model/stack.ts';
-import { aService, aTask, START } from '../../../support/planner/builders.ts';
+import { aDesired, aService, aTask, START } from '../../../support/planner/builders.ts';
 import { ADMITTED, aSituation, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
 import {
   BACKUPS,
@@ -101,6 +101,11 @@ describe('the source of a move', () => {
     expect(decide(withMember(next, W2, { state: 'down' })).holds).toContainEqual(
       expect.objectContaining({ reason: 'LocalDataHeld', machine: W1 }),
     );
+  });
+
+  it('is awaited by a lower count, which does not choose the newer destination instead', () => {
+    const world = withMachine(afterMove(), W1, { hash: aDesired().pools[0].machineHash, createdAt: 0 });
+    expect(atMinute(1, world)).toMatchObject({ ...STAYS, holds: [] });
   });
 
   it('is not held by a completed job of the stack that mounts the volume', () => {
