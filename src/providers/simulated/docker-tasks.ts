@@ -7,7 +7,7 @@ import { machineOfNode } from './reach.ts';
 import { isDesired, isGlobal, isJob } from './scheduler.ts';
 import { TASK_HISTORY_LIMIT } from './task-attempts.ts';
 import { CRASH_LOOP_PERIOD_MS, TASK_START_MS } from './times.ts';
-import { NON_ZERO_EXIT, type WorldService, type WorldTask } from './workload.ts';
+import { failsToStart, NON_ZERO_EXIT, type WorldService, type WorldTask } from './workload.ts';
 import type { World, WorldSwarm } from './world.ts';
 
 /**
@@ -22,7 +22,8 @@ export function readExits(
   service: WorldService,
   stored: readonly WorldTask[],
 ): Partial<StackFacts> {
-  if (!stored.some(({ state, broken }) => broken || state === 'failed' || state === 'complete')) return {};
+  if (!stored.some((task) => task.broken || failsToStart(task) || task.state === 'failed' || task.state === 'complete'))
+    return {};
   const api = apiServiceOf(service);
   const tasks = stored.flatMap((task, i) => {
     // A task that was replaced during its restart delay was still created before its successor.
@@ -95,7 +96,8 @@ function apiTasksOf(task: WorldTask, service: WorldService, now: number): readon
     ...(isGlobal(service) ? { NodeID: slot } : { Slot: Number(slot), ...(node && { NodeID: node }) }),
     Status: { State, Err, Timestamp: new Date(to).toISOString() },
   });
-  const hasFailedToStart = broken && (reportedAt !== undefined || (state === 'starting' && task.changesAt === null));
+  const hasFailedToStart =
+    (broken || failsToStart(task)) && (reportedAt !== undefined || (state === 'starting' && task.changesAt === null));
   if (!hasFailedToStart) {
     const desired = state === 'complete' && !isJob(service) ? 'shutdown' : task.desired;
     const error = state === 'failed' ? (task.detail ?? NON_ZERO_EXIT) : '';

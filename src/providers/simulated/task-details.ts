@@ -6,7 +6,7 @@ import { exitHealthOf } from './docker-tasks.ts';
 import { memberOf } from './reach.ts';
 import { tasksOf } from './scheduler.ts';
 import { attemptsOf } from './task-attempts.ts';
-import { NON_ZERO_EXIT, neverReadyPortsOf, type WorldService, type WorldTask } from './workload.ts';
+import { failsToStart, NON_ZERO_EXIT, neverReadyPortsOf, type WorldService, type WorldTask } from './workload.ts';
 import type { World, WorldSwarm } from './world.ts';
 
 /** The task history of a simulated service, as a real swarm would report it. */
@@ -40,7 +40,8 @@ function toTaskDetail(swarm: WorldSwarm, service: WorldService, task: WorldTask)
   const { id, slot, node, desired, state, notBefore, startedAt, detail, constraints, forceUpdate } = task;
   const { program, failure, rolledBack } = service.stack ?? {};
   const isCurrentSpec = task.program === program && task.broken === service.broken;
-  const hasCrashed = task.broken && node !== null && state !== 'pending' && task.changesAt === null;
+  const hasCrashed =
+    (task.broken || failsToStart(task)) && node !== null && state !== 'pending' && task.changesAt === null;
   const exitCode = { complete: 0, shutdown: 0, failed: exitCodeIn(detail ?? NON_ZERO_EXIT) }[state as string] ?? null;
   return {
     id,
@@ -92,7 +93,9 @@ export function failureOf(
     service.broken ||
     service.paused ||
     service.stack?.rolledBack !== undefined ||
-    swarm.tasks.some((task) => task.service === service.id && (task.state === 'pending' || task.crashedAt));
+    swarm.tasks.some(
+      (task) => task.service === service.id && (task.state === 'pending' || task.crashedAt || failsToStart(task)),
+    );
   if (!mayFail) return null;
   const health = exitHealthOf(world, tasksOf(swarm, service));
   const tasks = taskDetailsOf(swarm, service).map((task) => {

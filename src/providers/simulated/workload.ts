@@ -47,6 +47,9 @@ export interface WorldService {
 /** The status message of a task that exits with an error. */
 export const NON_ZERO_EXIT = 'task: non-zero exit (1)';
 
+/** Whether the task keeps failing at its start, because of its spec or its machine. */
+export const failsToStart = ({ state, detail }: WorldTask): boolean => state === 'starting' && detail === NON_ZERO_EXIT;
+
 /** The tags of images whose tasks never pass their health check, and the ports on which they listen meanwhile. */
 const NEVER_READY: Readonly<Record<string, readonly number[]>> = { 'not-ready': [8080], 'not-listening': [] };
 

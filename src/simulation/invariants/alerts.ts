@@ -3,7 +3,7 @@ import { DEFAULT_ALERT_DELAY_MS } from '../../model/problems/alert-policy.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { Message } from '../../notify/message.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
-import { NON_ZERO_EXIT } from '../../providers/simulated/workload.ts';
+import { failsToStart } from '../../providers/simulated/workload.ts';
 import type { World, WorldSwarm } from '../../providers/simulated/world.ts';
 import { type Notification, notificationsOf } from '../notifications.ts';
 import type { Invariant, ReconcileEntry, Trace, TraceEntry, Violation } from '../trace.ts';
@@ -159,11 +159,11 @@ function isFault(entry: TraceEntry): boolean {
   const { declared, plan, worlds } = entry;
   const swarm = swarmOf(worlds?.after ?? null);
   const cannotRun = swarm?.tasks.some(
-    ({ broken, crashedAt, state, detail }) =>
-      broken ||
-      (state === 'starting' && detail === NON_ZERO_EXIT) ||
-      crashedAt !== undefined ||
-      (state === 'pending' && !isDrainedBySkep(swarm)),
+    (task) =>
+      task.broken ||
+      failsToStart(task) ||
+      task.crashedAt !== undefined ||
+      (task.state === 'pending' && !isDrainedBySkep(swarm)),
   );
   const needsOperator = plan.holds.length > 0 || plan.stacks?.some(({ state }) => state === 'Held');
   // Replicas on several nodes cannot share a local volume.

@@ -66,12 +66,16 @@ export const S16: Invariant = (trace) => {
     const lost = localData.find(
       (resource) =>
         isProtected(resource, id, snapshot) &&
+        !isUnusedCopy(resource) &&
         !hasCompleteCopy(resource, change.before?.machines) &&
         resource.at < lastResponseAt(id, change) - MAX_OBSERVATION_AGE_MS,
     );
     return lost ? `S16 ${lost.kind} ${lost.name} is lost with ${id}` : null;
   });
 };
+
+/** What a canceled move leaves on its destination: no task has written to it. */
+const isUnusedCopy = ({ hasUntil, wroteAt }: WorldLocalResource): boolean => hasUntil === 0 && wroteAt === undefined;
 
 /** Whether another machine has a complete copy of the data. */
 const hasCompleteCopy = (
