@@ -54,7 +54,7 @@ export async function reportFailure(
       : `is not deployed${isTimeout ? ` after ${describeDuration(timeoutMs)}` : ''}`;
   function nextStep(): string {
     if (isUnfinished && isTimeout) return `to follow it, run ${followAdviceOf(plan)}`;
-    if (!file || !stack || (!diagnosis && failed.length === 0 && stack.state !== 'Held'))
+    if (!file || !stack || (!diagnosis && failed.length === 0 && !stack.lateFailure && stack.state !== 'Held'))
       return `for details, run ${SKEP.explain(cluster)}`;
     const hasNewSecrets = plan.release !== null && changedSecretsOf(plan, plan.release).length > 0;
     return nextStepAfter({ cluster, status: file.status, stack, services, hasLog: log.length > 0, hasNewSecrets });

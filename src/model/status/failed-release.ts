@@ -18,13 +18,12 @@ export function failedServicesOf(stack: Stack, history: Facts['deployments'] = [
   const { deployment, rollback } = stack;
   // After a rollback of the whole stack, only the history has the services of the failed deployment.
   const undone = rollback && history.find((entry) => entry.stack === stack.name && entry.hash === stack.hash);
-  const names = [
-    ...(deployment?.services ?? undone?.services ?? []).flatMap(({ name, failure, job }) =>
-      failure && job !== 'complete' ? name : [],
-    ),
-    ...(rollback?.cancelSteps ?? []).flatMap(({ service, hasFailed }) => (hasFailed ? service : [])),
-  ];
-  return [...new Set(names)].sort();
+  const blamed = (deployment?.services ?? undone?.services ?? []).flatMap(({ name, failure, job }) =>
+    failure && job !== 'complete' ? name : [],
+  );
+  // A whole rollback also holds the versions that a failed check did not point at, such as that of a cache.
+  const held = blamed.length > 0 && !rollback?.services ? [] : (rollback?.cancelSteps ?? []);
+  return [...new Set([...blamed, ...held.flatMap(({ service, hasFailed }) => (hasFailed ? service : []))])].sort();
 }
 
 /** Whether the release has taken its site down, or a service that a rollback would bring back. */

@@ -61,6 +61,18 @@ describe("the status directory that skep deploy fills with an installed controll
     });
   });
 
+  it('advises no rebuild if the connection is lost during the command', async () => {
+    const { managers, output, context } = await createInstalledHarness();
+    const paths = pathsOf({}, context);
+    const options = { clusters: await installedClusters(paths.specs, context), hasOthers: false, needsCurrent: false };
+    await withStatusMirror(options, paths, context, async (_, mirror) => {
+      managers.down = ['m1', 'm2', 'm3'];
+      await mirror?.refresh();
+      return 0;
+    });
+    expect(output().match(/keeps trying|rebuild/g)).toEqual(['keeps trying']);
+  });
+
   it('gets a warning in a build context', async () => {
     const files = { 'compose.yaml': COMPOSE, 'compose.override.yaml': '{}', 'status/prod.json': '{}' };
     const { context, dir } = (await aProject(files)).harness;
