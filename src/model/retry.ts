@@ -3,7 +3,7 @@
 /** The subjects without a name, each with its effect. */
 export const CLUSTER_RETRIES = {
   rollout:
-    'resumes an aborted rollout or series of reboots, and repeats a failed Docker upgrade or CloudFormation change now',
+    'resumes an aborted rollout or series of reboots, and repeats a failed move of data, Docker upgrade or CloudFormation change now',
   nodes: 'replaces nodes that failed to start again, and makes excluded servers eligible again',
   reboot: 'continues without a server that has not returned from its reboot, and checks which servers need one',
   'deleted-machines': 'confirms that all machines are deleted, if the cloud no longer lists any of them',

@@ -144,7 +144,7 @@ export function describeWork({ service, act }: DataWork): string {
     case 'backup':
       return act.isolated ? `dump the old version of ${service}` : `back up ${service}`;
     case 'restore':
-      return `restore ${service}`;
+      return 'isOfMove' in act ? `deliver the data of ${service} to its new node` : `restore ${service}`;
     case 'stage':
       return act.upgrade ? `load the dump of ${service} into its new version` : `stage a backup of ${service}`;
     case 'swap':

@@ -16,7 +16,7 @@ export const [W1, W2] = ['demo-web-0001', 'demo-web-0002'] as const;
 export const MINUTE = 60_000;
 export const BACKUPS = { backups: { to: 'rest:http://store/', env: 'backup.env' } };
 export const VOLUME = { kind: 'volume', name: 'rows' } as const;
-export const IDLE = { helper: ok(null), repositoryError: null };
+const IDLE = { helper: ok(null), repositoryError: null };
 
 export const withRecord = (world: Situation, change: Partial<ClusterRecord>): Situation => ({
   ...world,
