@@ -97,7 +97,7 @@ export async function publishLayer(
     ? `\nEach released stack then returns to the last release that ${destination.name} has, including its secrets. Afterwards, run ${SKEP.deploy(cluster)} for each.`
     : '';
   throw new LostPush(
-    `${destination.name} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}${releases}`,
+    `${destination.name} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}${releases}\nThat removes any entries that your spec lacks. If several repositories share the cluster, first add their entries to it.`,
     result.current?.digest ?? null,
   );
 }

@@ -58,6 +58,30 @@ describe('repositories that share a cluster', () => {
     expect([confirmRemoval.mock.calls, controller.versions().blog]).toEqual([[[['blog', 'wiki']]], 2]);
     await shop.push({ force: true, confirmRemoval });
     expect(controller.file('demo.yaml')).toBe(shop.text());
+    expect([await controller.clone('wiki').push(), controller.versions().wiki]).toEqual([SILENT, 1]);
+    await shop.publishAs011();
+    await controller.clone('wiki').push({ needed: ['stacks.wiki'] });
+    expect(controller.versions().wiki).toBe(1);
+  });
+
+  it('are told to push a domain that one commit moves between two released stacks', async () => {
+    const { controller, shop } = await threeProjects();
+    const text = `${shop.text()}  https: {acme: {email: ops@shop.test}}\n`;
+    function route(stack: string): void {
+      shop.write(
+        'demo.yaml',
+        text.replace(`name: ${stack}\n`, '$&      routes: [{host: shop.test, service: web, port: 80}]\n'),
+      );
+      shop.commit();
+    }
+    route('staging');
+    await shop.release('staging');
+    route('shop');
+    expect(await shop.release()).toEqual(
+      refusal(/duplicate "shop.test".*stacks.staging too, first run: skep push demo$/s),
+    );
+    expect([await shop.push(), await shop.release()]).toEqual([SILENT, SILENT]);
+    expect(controller.spec()?.spec.stacks?.map(({ routes = [] }) => routes.length)).toEqual([1, 0, 0, 0]);
   });
 
   it('do not lose a released stack to a fork that deletes its entry', async () => {

@@ -98,6 +98,8 @@ export async function createJudge(
 
     if (mine === ABSENT && stackOf(part) !== null && (await ownerOf(part, origin)) === 'other')
       return (await history.hadSince(0, (parts) => parts.has(part))) ? 'trimmed' : 'foreign';
+    // Only a forced push removes the entry of another repository, which may add it again.
+    if (theirs === ABSENT && sender === 'other' && (await ownerOf(part, origin)) === 'own') return 'new';
     if (await isInHistory(origin, (parts) => versionIn(parts) === theirs)) return 'newer';
     const isAgreed = last !== undefined && agreed === theirs && last.at >= origin.at;
     const isSentHere = hasSentFile || (isAgreed && last.isSent);

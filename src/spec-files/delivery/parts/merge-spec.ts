@@ -51,7 +51,9 @@ export const partsWith = ({ decisions }: Pick<SpecMerge, 'decisions'>, ...outcom
 export function mergeForPush(specs: TwoSpecs, needed: readonly string[], paths: Paths, caller: Caller) {
   return merge(specs, paths, caller, async (part, { judge, isShared }, releases) => {
     const judgment = await judge(part, { ignoresResults: false, undoesOwn: true });
-    const { verdict, sender } = judgment;
+    const { verdict, sender, origin } = judgment;
+    if (needed.includes(part) && stackOf(part) !== null && origin.version === ABSENT)
+      return { ...judgment, verdict: 'newer', isInScope: true, outcome: 'send' };
     if (verdict !== 'outdated') return { ...judgment, isInScope: true, outcome: OUTCOMES[verdict] };
     const stack = stackOf(part) ?? '';
     const project = releases.get(stack)?.origin;

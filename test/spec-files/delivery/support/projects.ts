@@ -26,7 +26,7 @@ import { aRelease } from '../../../support/releases.ts';
 /** A spec, as one number for each of `metadata`, `engine` and the stacks. `wiki` has a stack file, and the others are released. */
 export type Versions = Readonly<Record<string, number | undefined>>;
 
-export function textOf({ metadata = 0, engine, ...entries }: Versions): string {
+function textOf({ metadata = 0, engine, ...entries }: Versions): string {
   const stacks = Object.entries(entries).flatMap(([name, version]) => {
     const entry = { name, compose: [`stacks/${name}/compose.yaml`], timeout: `${600 + (version ?? 0)}s` };
     return version === undefined ? [] : { ...entry, ...(name !== 'wiki' && { format: 'Compose', released: true }) };
@@ -53,7 +53,7 @@ function versionsIn(text: string): Versions {
 export const WIKI_FILE = 'stacks/wiki/compose.yaml';
 export const wikiWith = (tag: number): string => `services: {web: {image: "wiki:${tag}"}}\n`;
 
-export interface Result {
+interface Result {
   readonly isRefused: boolean;
   readonly output: string;
 }
