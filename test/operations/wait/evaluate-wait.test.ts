@@ -148,10 +148,16 @@ describe("the wait of skep deploy, after a colleague's version has replaced its 
 
   it("waits for a restart of the proxy only if the stack's routes have changed", () => {
     const routes = [{ ...route, stack: 'shop', state: 'Configured', because: '', isUpdating: true } as const];
-    const file = aStatus('demo', { specHash: 'mine', observedSpecHash: 'mine', routes });
+    const stacks = [{ name: 'shop', state: 'Healthy' }] as never;
+    const file = aStatus('demo', { specHash: 'mine', observedSpecHash: 'mine', routes, stacks });
     const kindOf = (keepsRoutes: boolean) =>
       evaluateWait(file, { ...target, stacks: {}, only: { ...target.only, keepsRoutes } }).kind;
     expect([kindOf(false), kindOf(true)]).toEqual(['waiting', 'done']);
+  });
+
+  it('waits for a stack that the status does not list yet, even if its files are unknown', () => {
+    const file = aStatus('demo', { specHash: 'mine', observedSpecHash: 'mine' });
+    expect(evaluateWait(file, { ...target, stacks: {} }).kind).toBe('waiting');
   });
 });
 
