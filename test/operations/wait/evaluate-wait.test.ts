@@ -133,13 +133,13 @@ describe("the wait of skep deploy, after a colleague's version has replaced its 
     only: { stack: 'shop', after: [], needsCluster: false },
     successor: { earlierHash: 'earlier', routes: [route] },
   } as const;
+  const rest = { because: '', running: 1, declared: 1, commit: null, since: '2026-11-21T14:00:00Z' };
   it.each([
     ['with the same files and routes', 'later', 'files-2', 80, 'done'],
     ['with other files', 'later', 'files-1', 80, 'waiting'],
     ['with another port', 'later', 'files-2', 81, 'waiting'],
     ['but not the version before it', 'earlier', 'files-2', 80, 'waiting'],
   ])('%s', (_, specHash, hash, port, kind) => {
-    const rest = { because: '', running: 1, declared: 1, commit: null, since: '2026-11-21T14:00:00Z' };
     const stack = { name: 'shop', state: 'Healthy', hash, ...rest } as const;
     const routes = [{ ...route, port, stack: 'shop', state: 'Configured', because: '' } as const];
     const file = aStatus('demo', { specHash, observedSpecHash: specHash, stacks: [stack], routes });
@@ -148,7 +148,7 @@ describe("the wait of skep deploy, after a colleague's version has replaced its 
 
   it("waits for a restart of the proxy only if the stack's routes have changed", () => {
     const routes = [{ ...route, stack: 'shop', state: 'Configured', because: '', isUpdating: true } as const];
-    const stacks = [{ name: 'shop', state: 'Healthy' }] as never;
+    const stacks = [{ name: 'shop', state: 'Healthy', hash: 'files-2', ...rest } as const];
     const file = aStatus('demo', { specHash: 'mine', observedSpecHash: 'mine', routes, stacks });
     const kindOf = (keepsRoutes: boolean) =>
       evaluateWait(file, { ...target, stacks: {}, only: { ...target.only, keepsRoutes } }).kind;
