@@ -89,8 +89,9 @@ it('a node that the recovered swarm does not list is retained while its disk con
   const lost = withMachine(unlisted, W1, { engine: null, localData: null, createdAt });
   const after = (recoveredAt: number) => planned(withRecord(lost, { health, recoveredAt }), []);
   expect(after(createdAt).batch).toContainEqual(expect.objectContaining({ kind: 'remove-machine', machine: W1 }));
-  expect(after(START).batch).toEqual([]);
-  expect(after(START).said).toContainEqual(expect.stringContaining('LocalDataHeld'));
+  const oneTimeoutAgo = START - 600_000;
+  expect(after(oneTimeoutAgo).batch).toEqual([]);
+  expect(after(oneTimeoutAgo).said).toContainEqual(expect.stringContaining('LocalDataHeld'));
 });
 
 it('the hold explains why each old manager may return', () => {
