@@ -25,7 +25,7 @@ const nameOf = (part: string): string => (SETTINGS.includes(part) ? part : `stac
 const actorName = fc.constantFrom(...(['shop', 'staging', 'blog', 'wiki', 'colleague'] as const));
 const step = fc.record({
   actor: actorName,
-  edit: fc.constantFrom('none', 'own', 'own', 'other', 'other', 'revert', 'trim', 'delete', 'squash', 'as 0.11'),
+  edit: fc.constantFrom('none', 'own', 'all', 'other', 'all', 'revert', 'trim', 'delete', 'squash', 'as 0.11'),
   part: fc.constantFrom(...SETTINGS, ...PARTS),
   isCommitted: fc.constantFrom(true, true, false),
   command: fc.constantFrom('release', 'release', 'job', 'replace', 'push', 'push'),
@@ -58,6 +58,7 @@ async function applyEdit(controller: SharedController, actor: Actor, { edit, par
   if (edit === 'own' || edit === 'squash') change(actor, { [stack]: n });
   if (edit === 'own' && stack === 'wiki') checkout.write(WIKI_FILE, wikiWith(n));
   if (edit === 'other' && mine[part] !== undefined) change(actor, { [part]: n });
+  if (edit === 'all') change(actor, Object.fromEntries(Object.keys(mine).map((one) => [one, n])));
   if (edit === 'revert') {
     const earlier = files.findLast((file) => file[stack] !== mine[stack] || file.engine !== mine.engine) ?? mine;
     change(actor, { [stack]: earlier[stack] ?? n, engine: earlier.engine });
