@@ -1,4 +1,4 @@
-import { isoTime } from '../../model/iso-time.ts';
+import { formatUtcTime } from '../../model/iso-time.ts';
 import type { ReplicaLogs } from '../../operations/containers/find-logs.ts';
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
@@ -17,7 +17,7 @@ export function describeMissingLogs(
   const completeFrom = Math.max(...replicas.map(({ task, earlier: [oldest = task] }) => oldest.created * 1_000));
   if (selected.split('.').length > 2 || timeOf(since ?? '0', now) >= completeFrom) return null;
   const subject = replicas.length > 1 ? `one replica of ${selected}` : selected;
-  return `The oldest container found for ${subject} was created at ${isoTime(completeFrom)}. Any older lines were deleted with their containers. To retain logs longer, see docs/guides/tasks.md`;
+  return `The oldest container found for ${subject} was created at ${formatUtcTime(completeFrom)}. Any older lines were deleted with their containers. To retain logs longer, see docs/guides/tasks.md`;
 }
 
 /** A time as docker reads it: a duration before now, seconds since the epoch, or a local or zoned date. NaN otherwise. */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { formatUtcTime } from '../../../src/model/iso-time.ts';
 import { NOW } from '../support/cli-context.ts';
 import { aCluster } from './a-cluster.ts';
 
@@ -147,7 +148,7 @@ for i in 1 2 3; do case "$*" in *--timestamps*) time="2027-01-01T00:00:$n$i.0000
     [`--since ${ago(2)}`, false],
   ])('with %s says that older lines are gone: %s', async (line, isReported) => {
     const { code, stderr } = await logs(line, [], 'exit 0');
-    expect([code, stderr.includes(new Date(ago(3) * 1_000).toISOString())]).toEqual([0, isReported]);
+    expect([code, stderr.includes(formatUtcTime(ago(3) * 1_000))]).toEqual([0, isReported]);
   });
 
   it('does not call lines deleted while a node that may have them is unreachable', async () => {
