@@ -14,7 +14,7 @@ export interface Offer {
  * what the operator does not have.
  */
 const OF_NO_USE =
-  /^skep (status|explain|ps|backups|doctor|plan|events|validate|unmanage)\b|^skep update \S+ --set \S+\.(count|moveData)=|^skep docker \S+ -- node ls| skep\.data=discard | (FILE|NODE|SERVICE|BACKUP|NAME|ID|REPOSITORY|HOST:PORT)\b/;
+  /^skep (status|explain|logs|ps|backups|doctor|plan|events|validate|unmanage)\b|^skep update \S+ --set \S+\.(count|moveData)=|^skep docker \S+ -- node ls| skep\.data=discard | (FILE|NODE|SERVICE|BACKUP|NAME|ID|REPOSITORY|HOST:PORT)\b/;
 
 /** skep advises this only "if that skep is yours". */
 const TAKEOVER = `skep run --owner ${STRANGER}`;
