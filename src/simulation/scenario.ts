@@ -182,6 +182,8 @@ export type ScenarioEvent = { readonly cluster: number } & (
     }
   /** The node of a stack's database is partitioned from the network. */
   | { readonly kind: 'cut-database'; readonly ms: number }
+  /** A database outside the cluster drops its connections, so each replica of the application exits. */
+  | { readonly kind: 'drop-connections' }
   /** Every machine reboots, or its engine is killed, too briefly for a node to be seen down. */
   | { readonly kind: 'restart-engines'; readonly how: 'reboot' | 'kill' }
   /** `skep deploy` sends built images to the only node that it reaches. */

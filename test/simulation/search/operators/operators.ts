@@ -88,6 +88,7 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
           return author.perform(act);
         case 'rollback-command':
         case 'cut-database':
+        case 'drop-connections':
         case 'restart-engines':
         case 'ship-images':
           return (await releaser?.perform(act)) ?? { what: 'the story has no releases' };

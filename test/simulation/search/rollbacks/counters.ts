@@ -53,6 +53,19 @@ const ABOUT: About = {
     isIn: ({ trace }) =>
       reconcileEntriesOf(trace).some(({ plan }) => plan.batch.some(({ kind }) => kind === 'restart-service')),
   },
+  'a version is withdrawn for server errors': ever(
+    10,
+    ({ rollback, deployment }) =>
+      rollback?.services && deployment?.services?.some(({ failure }) => failure === 'CheckFailed'),
+  ),
+  'Docker pauses an update for an expected exit': {
+    least: 10,
+    isIn: ({ trace }) =>
+      reconcileEntriesOf(trace).some(
+        ({ observed: { swarm } }) =>
+          swarm.ok && swarm.value?.services.some(({ deployment }) => deployment?.recycling?.isPaused),
+      ),
+  },
   'a rollback is held': ever(5, ({ rollback, state }) => rollback && state === 'Held'),
   'a rollback is cancelled': ever(20, ({ because }) => because === 'the rollback was cancelled'),
   'a rollback to another major version is refused': ever(10, ({ rollbackTargets = [] }) =>

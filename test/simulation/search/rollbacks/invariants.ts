@@ -7,6 +7,7 @@ import type { World } from '../../../../src/providers/simulated/world.ts';
 import { siteStatusIn } from '../../../../src/simulation/stacks/site.ts';
 import { changesOf, type Invariant, reconcileEntriesOf, type TracedChange } from '../../../../src/simulation/trace.ts';
 import { hasTag, isBad, NEVER_HEALTHY_TAGS, SITE } from './application.ts';
+import { INCIDENT_INVARIANTS, outsideFaultMs } from './incidents.ts';
 import { WITHDRAWAL_INVARIANTS } from './withdrawals.ts';
 
 const shopIn = (world: World | null) => world?.record?.deployments?.shop;
@@ -25,7 +26,8 @@ const R1: Invariant = (trace) =>
     const withdrawal = withdrawalsIn(change.after).find((one) => !withdrawalsIn(change.before).includes(one));
     const why = automaticRollbackIn(change)?.why ?? withdrawal;
     const [file = ''] = change.after?.record?.spec.spec.stacks?.[0]?.compose ?? [];
-    if (why === undefined || isBad(file)) return [];
+    // skep cannot see an outside database. R7 covers its brief faults.
+    if (why === undefined || isBad(file) || outsideFaultMs(trace, change.at) !== undefined) return [];
     return { invariant: 'R1', at: change.at, why: `a good release is rolled back, because ${why}` };
   });
 
@@ -159,5 +161,6 @@ export const ROLLBACK_INVARIANTS = {
   R4: { rule: 'a release that is healthy for Docker and broken for clients is reported, and fails', check: R4 },
   R5: { rule: 'skep never stops a healthy start-first task for a version that has not been healthy', check: R5 },
   R6: { rule: 'a node has the built image of each of its tasks', check: R6 },
+  ...INCIDENT_INVARIANTS,
   ...WITHDRAWAL_INVARIANTS,
 } satisfies Record<string, { readonly rule: string; readonly check: Invariant }>;

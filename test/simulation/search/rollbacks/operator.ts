@@ -16,6 +16,7 @@ import { offersOf } from '../operator/offers.ts';
 import { createScreen } from '../operator/screen.ts';
 import { DATA, databaseNodeOf, exitingTasksOf, SITE } from './application.ts';
 import { ROLLBACK_INVARIANTS } from './invariants.ts';
+import { runningTasksOf, serviceIn } from './shop-trace.ts';
 
 type Stack = NonNullable<ClusterStatus['stacks']>[number];
 type RollbackCommand = Extract<ScenarioEvent, { kind: 'rollback-command' }>;
@@ -30,6 +31,8 @@ const EXIT_INTERVAL_MS = 12_000;
 const MAX_EXITS = 4;
 /** The commands that ask for the cluster's name. */
 const ASKS_FIRST = / --as-is | --undo$| --lost-node |^skep move /;
+
+const EXITED = { desired: 'shutdown', state: 'failed', changesAt: null, detail: 'task: non-zero exit (1)' };
 
 const commandsOf = (steps: readonly NextStep[] = []): readonly string[] =>
   steps.flatMap(({ command }) => command ?? []);
@@ -59,8 +62,7 @@ export function createReleaseOperator(stage: ScenarioContext) {
       await sim.worlds.change(CLUSTER, null, NEVER, ({ world: draft }) => {
         if (!draft) return;
         draft.journal ??= { events: [], running: [] };
-        const exited = { desired: 'shutdown', state: 'failed', changesAt: null, detail: 'task: non-zero exit (1)' };
-        for (const task of exitingTasksOf(draft)) Object.assign(task, exited, { crashedAt: draft.at });
+        for (const task of exitingTasksOf(draft)) Object.assign(task, EXITED, { crashedAt: draft.at });
       });
     }
   }
@@ -149,7 +151,9 @@ export function createReleaseOperator(stage: ScenarioContext) {
 
   return {
     async perform(
-      event: RollbackCommand | Extract<ScenarioEvent, { kind: 'cut-database' | 'ship-images' | 'restart-engines' }>,
+      event:
+        | RollbackCommand
+        | Extract<ScenarioEvent, { kind: 'cut-database' | 'drop-connections' | 'ship-images' | 'restart-engines' }>,
     ): Promise<EventOutcome> {
       if (event.kind === 'ship-images') return { what: (await shipImages(stage, CLUSTER, event.images)).text };
       const [current, stack] = [world(), shop()];
@@ -161,6 +165,14 @@ export function createReleaseOperator(stage: ScenarioContext) {
       if (event.kind === 'restart-engines') {
         for (const { id } of current?.machines ?? []) await actions.restartEngine(CLUSTER, id, event.how);
         return { what: `every engine starts again after a ${event.how}` };
+      }
+      if (event.kind === 'drop-connections') {
+        await sim.worlds.change(CLUSTER, null, NEVER, ({ world: draft }) => {
+          const web = serviceIn(draft, 'shop_web');
+          for (const task of web ? runningTasksOf(draft, web) : [])
+            Object.assign(task, EXITED, { crashedAt: draft?.at });
+        });
+        return { what: 'each replica of shop_web exits' };
       }
       const id = current && databaseNodeOf(current);
       if (!id) return { what: 'the database is down already' };
