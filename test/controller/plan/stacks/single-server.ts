@@ -34,7 +34,7 @@ export async function aSingleServer(services: object, fields: object = {}, worke
     /** The service's running processes exit by themselves. */
     exit: (key: string, code: 0 | 1) =>
       change(key, ({ tasks }, { id }) => {
-        const crashed = { state: 'failed', desired: 'shutdown', crashedAt: cluster.clock.now() };
+        const crashed = { state: 'failed', desired: 'shutdown', changesAt: null, crashedAt: cluster.clock.now() };
         for (const task of tasks.filter(({ service, state }) => service === id && state === 'running'))
           Object.assign(task, code === 0 ? { state: 'complete' } : crashed);
       }),

@@ -6,6 +6,7 @@ import { LABEL } from '../../../../model/swarm/labels.ts';
 import { servicePairsOf } from '../diff/comparison.ts';
 import { releasesOf } from '../rollback/release-list.ts';
 import type { StackSituation } from '../stack-plan.ts';
+import { withdrawalOf } from './old-tasks.ts';
 
 /**
  * Records the workers whose exits with 0 are expected, because Docker's task history soon loses the evidence. A new
@@ -23,7 +24,7 @@ export function withRecyclingWorkers(stack: StackSituation, record: StackRecord)
     const version = service.labels[LABEL.deployed];
     if (isServer || !version || !(fields?.restart ?? fields?.restart_policy)) return [];
     const wasHealthy = releasesOf(record).some(({ services }) => services[name] === version);
-    const isReplaced = version !== hash;
+    const isReplaced = version !== hash && !withdrawalOf(service, stack, record.deployment);
     if (service.deployment?.recycling && (wasHealthy || isReplaced)) return [[name, version] as const];
     const last = known?.[name];
     return last === undefined || (wasHealthy && isReplaced && last !== version) ? [] : [[name, last] as const];

@@ -89,6 +89,19 @@ describe('a worker that exits with 0', () => {
     expect([await cluster.imageOf('worker'), cluster.stack()?.state]).toEqual(['worker:finishes-1s', 'RolledBack']);
   });
 
+  it('is still expected to exit after its next version was withdrawn', async () => {
+    const cluster = await aSingleServer(withJob('1', app('finishes-40s')));
+    await cluster.deploy(withJob('2', app('finishes-15s')), 40_000);
+    for (let i = 0; i < 40 && !cluster.stack()?.rollback; i++) {
+      if ((await cluster.imageOf('worker')) === 'worker:finishes-15s') await cluster.exit('worker', 1);
+      await cluster.reconcileFor(4_000);
+    }
+    expect(await cluster.imageOf('worker')).toBe('worker:finishes-40s');
+    expect(cluster.sim.worlds.read(cluster.sim.cluster)?.record?.deployments?.shop?.recycling).toHaveProperty(
+      'shop_worker',
+    );
+  });
+
   it.each<[string, string, object]>([
     ['its previous version kept running', '1', {}],
     ['it publishes a port', 'finishes-30s', { ports: ['80:80'] }],

@@ -490,12 +490,13 @@ describe('the whole stack', () => {
   });
 
   it.each<[string, (value: string) => object, boolean]>([
-    ['a password in a URL', (value) => ({ environment: { REDIS_URL: `redis://:${value}@cache` } }), true],
+    ['a password in a URL', (value) => ({ environment: { API_URL: `http://:${value}@api` } }), true],
     ['a password in a connection string', (value) => ({ environment: { DB: `Host=db;Password=${value}` } }), true],
     ['a password in its command', (value) => ({ command: ['work', `--broker=amqp://app:${value}@mq`] }), true],
     ['a mounted env file', () => ({ volumes: ['./app.env:/app/settings:ro'] }), true],
     ['an env file as a config', () => ({ configs: [{ source: 'settings', target: '/app/.env' }] }), true],
-    ['only a URL', (value) => ({ environment: { REDIS_URL: `redis://${value}:6379/0` } }), false],
+    ['the URL of a database', (value) => ({ environment: { REDIS_URL: `redis://${value}:6379/0` } }), true],
+    ['only a URL', (value) => ({ environment: { API_URL: `http://${value}:8080/` } }), false],
   ])('counts older secrets as a risk: another service has %s', async (_, keysWith, isRisk) => {
     const cluster = await aReleaseCluster(SAFE);
     for (const tag of ['1', 'fails']) {
