@@ -134,7 +134,8 @@ export function generateRollbackScenario(seed: number): Scenario {
     files: { 'alpha.yaml': first },
     events,
     quietAt,
-    patienceMs: 10 * 60 * SECOND,
+    // A move that cannot be verified becomes a hold after 15 minutes.
+    patienceMs: (incident === 'move' ? 25 : 10) * 60 * SECOND,
     leastRecheckMs: 3_000,
     hasRollbacks: true,
   };
