@@ -28,7 +28,7 @@ it.each([
   {
     name: 'withdrawn-release',
     create: aWithdrawnRelease,
-    first: /^Next step:\s+a change to its files or skep retry demo --stack shop/,
+    first: /^Next step:\s+read the log of web: skep logs demo shop_web/,
     buttons: ['Retry', 'Roll back shop'],
   },
   {
