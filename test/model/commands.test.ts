@@ -143,7 +143,7 @@ it('every command of the catalog reaches the page whole', () => {
   );
   const commands = [...Object.values(PRINTED).flat(), ...others];
   const steps = commands.map((command) => commandStep('run ', command, ' and wait; or not'));
-  expect(copiedIn(String(Steps({ of: steps })))).toEqual(commands);
+  expect(copiedIn(String(Steps({ of: steps }))).toSorted()).toEqual(commands.toSorted());
 });
 
 /** Sentences about a command. They advise nobody to type it. */
