@@ -46,7 +46,7 @@ export async function deploy(
             const [{ describePlan }] = await loadReports();
             const domains = cli.resolveHost ? await describeStrayDomains(plan, cli.resolveHost) : [];
             const lines = describePlan(plan, preview, show, context.isTerminal);
-            const suggestion = operator.suggestion()?.afterPlan ?? [];
+            const suggestion = operator.suggestion()?.afterPlan(plan.release !== null) ?? [];
             context.print([lines, domains, suggestion].flat().map(redactor.redactCredentials));
           },
         };

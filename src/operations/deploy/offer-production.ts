@@ -88,7 +88,15 @@ function suggestionOf(
     `This run does not use ${unused.join(' and ')}. To deploy the project's production setup, run: ${SKEP.deployWith([...typedArguments, ...flags, ...more])}`;
   // Once this run has created its stack, files with another project name would create a second one.
   const isRenamed = name === undefined && projectNameOf(files, project.read) !== project.name;
-  return { afterRefusal: sentence(), afterPlan: isRenamed ? sentence('--name', project.name) : sentence() };
+  // Only the first run of a released stack sends a secret without being asked to.
+  const secrets = [...new Set([files.env ?? '', ...envFilesOf(files.compose, project)])]
+    .filter((path) => isProductionEnv(path) && project.read(path).kind === 'file')
+    .flatMap((path) => ['--secret', relative(project.source, path)]);
+  return {
+    afterRefusal: sentence(),
+    afterPlan: (isReleased: boolean) =>
+      sentence(...(isRenamed ? ['--name', project.name] : []), ...(isReleased ? secrets : [])),
+  };
 }
 
 /** A staging cluster has a second stack of the project too. Another cluster's entry shows only its name and files. */

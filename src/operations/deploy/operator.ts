@@ -16,7 +16,7 @@ export interface Operator {
 
 /** Whole sentences, which end with a command. */
 export interface Suggestion {
-  readonly afterPlan: string;
+  afterPlan(isReleased: boolean): string;
   readonly afterRefusal: string;
 }
 

@@ -110,6 +110,19 @@ describe('a first skep deploy --yes', () => {
     expect(files()).toEqual(['compose.prod.yaml .env.production']);
   });
 
+  it('names the secret in that command for a released stack, which would refuse it otherwise', async () => {
+    const team = await aTeam({
+      'compose.prod.yaml': composeWith(1, '    expose: [80]\n').replace('.env', '.env.prod'),
+      '.gitignore': '.env*\n/.skep/\n',
+      '.dockerignore': '/clusters\n/.*\n',
+      '.env.prod': 'STRIPE_KEY=swordfish3\n',
+    });
+    const { output } = await team.ana.deploy();
+    expect(output).toContain('skep deploy demo --file compose.prod.yaml --env .env.prod --secret .env.prod\n');
+    const advised = { files: ['compose.prod.yaml'], envFile: '.env.prod', secrets: ['.env.prod'] };
+    expect(await team.ana.deploy(advised)).toMatchObject({ code: 0 });
+  });
+
   it.each([
     ['is incomplete', { ...FILES, 'compose.yaml': web(', env_file: .env.dev') }],
     ['is missing', { 'compose.prod.yaml': web(), '.env.production': 'TAG=1' }],
