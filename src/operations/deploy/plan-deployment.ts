@@ -110,7 +110,7 @@ async function render(draft: DeployDraft, stack: StackDeclaration, { signal }: C
   const access: ProjectAccess = {
     ...{ directory: project.home, read: project.read, run: runProgram, decrypt, translate },
     async chooseProbes(file, loaded, stored) {
-      if (Object.values(file.services).every(({ healthcheck }) => !healthcheck || healthcheck.disable)) return {};
+      if (Object.values(file.services).every(({ healthcheck }) => healthcheck?.disable)) return {};
       const [previous, support] = await Promise.all([draft.running?.render(), readProbeSupport(draft, stored, signal)]);
       const { probes, notes } = chooseProbes({ draft, file, project: loaded, previous: previous?.file, support });
       probeNotes.push(...notes);

@@ -95,6 +95,31 @@ describe('the start interval of a health check', () => {
     expect(await release()).toEqual({ api: ['30s', '1s'] });
   });
 
+  it('is not supplied if clients would reach a task whose check only finds its process', async () => {
+    const worker = { ...API, healthcheck: { test: 'pgrep java || exit 1' } };
+    const services = { worker, routed: worker, backend: worker, open: { ...worker, ports: ['81:80'] } };
+    const { release, output } = await aProbedProject({ ...services, api: { ...API, depends_on: ['backend'] } });
+    expect(await release('--route', 'shop.test=routed:80')).toEqual({
+      api: SUPPLIED,
+      worker: ['30s', '1s'],
+      routed: NONE,
+      backend: NONE,
+      open: NONE,
+    });
+    expect(output()).toMatch(/routed: .* after 30s: let its healthcheck send it a request/);
+  });
+
+  it.each([
+    ['only its image has the check', { deploy: { replicas: 2 } }],
+    ['it lacks a start period', { healthcheck: { test, start_interval: '1s' } }],
+  ])('is advised in edition 1 if %s', async (_, fields) => {
+    const { build, run, edit, release } = await aProbedProject({ web: { build: '.', ...fields } });
+    await build({ Healthcheck: { Test: test } });
+    expect(await run('--yes', '--edition', '1')).toContain('after 30s: set start_period: 30s and start_interval: 1s');
+    await edit({ web: { build: '.', ...fields, healthcheck: { start_period: '30s', start_interval: '1s' } } });
+    expect(await release()).toEqual({ web: ['30s', '1s'] });
+  });
+
   it('comes after an upgrade of Docker only with a restart, and stays when an older node joins', async () => {
     const { run, edit, release, setEngines } = await aProbedProject({ api: API, other: API });
     await setEngines(['24.0.9']);

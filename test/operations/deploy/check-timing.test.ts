@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { fileForClient } from '../../../src/compose/start-probes.ts';
-import { isDataStore, suppliedProbeOf } from '../../../src/operations/deploy/probes/check-timing.ts';
+import { checksOnlyProcess, isDataStore, suppliedProbeOf } from '../../../src/operations/deploy/probes/check-timing.ts';
 
 const CURL = ['CMD-SHELL', '/usr/bin/curl -f http://localhost/ || exit 1'];
 const RAILS = ['CMD-SHELL', 'test -e ready && bin/rails runner Check.run'];
@@ -26,6 +26,17 @@ describe('the supplied start probe', () => {
     ['built', CURL, false],
   ])('takes %s with the check %j for a data store: %s', (image, test, expected) =>
     expect(isDataStore('a', { services: { a: { image } } }, { test })).toBe(expected),
+  );
+
+  it.each([
+    ['/bin/true', true],
+    ['ps aux | grep -q "[p]uma" || exit 1', true],
+    ['node --version', true],
+    ['pgrep puma && curl localhost', false],
+    ['echo >/dev/tcp/127.0.0.1/80', false],
+    ['grep -q ready /tmp/state', false],
+  ])('takes %s for a check of the process alone: %s', (command, expected) =>
+    expect(checksOnlyProcess({ test: ['CMD-SHELL', command] })).toBe(expected),
   );
 
   it('does not reach a docker client that would reject it', () => {

@@ -27,12 +27,23 @@ const LIGHT_CHECK = { intervalMs: 250, maxProbes: 120 };
 const OTHER_CHECK = { intervalMs: 1_000, maxProbes: 30 };
 const LIGHT_COMMAND = /^\s*(\S*\/)?(busybox\s+)?(curl|wget|nc|test|\[|cat|grep|true|exit)(\s|$)/;
 
-const isLight = (test: readonly string[]): boolean =>
+const commandsOf = (test: readonly string[]): readonly string[] =>
   test
     .slice(1)
     .join(' ')
-    .split(/&&|\|\|?|;/)
-    .every((command) => LIGHT_COMMAND.test(command));
+    .split(/&&|\|\|?|;/);
+
+const isLight = (test: readonly string[]): boolean => commandsOf(test).every((command) => LIGHT_COMMAND.test(command));
+
+const PROCESS_COMMAND =
+  /^\s*(\S*sh -c\s+)?(\S*\/)?(true|exit|echo|pgrep|pidof|ps|kill\s+-0|(nginx|php-fpm\S*)\s+-t|\S+\s+--version)(\s|$)/;
+
+/** Whether the check passes as soon as the process exists, whether or not that listens. */
+export const checksOnlyProcess = ({ test = [] }: CheckTiming): boolean =>
+  commandsOf(test).every(
+    (command, index) =>
+      !command.includes('/dev/tcp/') && (PROCESS_COMMAND.test(command) || (index > 0 && /^\s*grep\s/.test(command))),
+  );
 
 /**
  * The values that the check lacks. The start period is one interval: no failure counted before then anyway, so a task has no

@@ -1,4 +1,5 @@
 import type { Project } from '../../../compose/project/load-project.ts';
+import { dependenciesOf } from '../../../compose/service-needs.ts';
 import { desiredFrom, type StackFile } from '../../../compose/stack-file.ts';
 import { withStartProbes } from '../../../compose/start-probes.ts';
 import { describeDuration, durationMs } from '../../../model/cluster-spec/duration.ts';
@@ -8,7 +9,14 @@ import type { DeployDraft } from '../deploy-plan.ts';
 import { mayBeRunning, proposedEntryOf } from '../inspect/proposed-stack.ts';
 import { observedServices } from '../observed-stack.ts';
 import { taskHashOf } from '../task-hash.ts';
-import { type CheckTiming, firstProbeMsOf, isDataStore, START_INTERVAL_MS, suppliedProbeOf } from './check-timing.ts';
+import {
+  type CheckTiming,
+  checksOnlyProcess,
+  firstProbeMsOf,
+  isDataStore,
+  START_INTERVAL_MS,
+  suppliedProbeOf,
+} from './check-timing.ts';
 import type { ProbeSupport } from './probe-support.ts';
 
 /** Chooses the `StartProbes` of a release. Only a service that starts new tasks anyway gets other ones. Pure. */
@@ -30,7 +38,7 @@ export function chooseProbes(inputs: ProbeInputs): { readonly probes: StartProbe
   const probes = new Map<string, StartProbe>();
   const notes: string[] = [];
   for (const [key, { healthcheck }] of Object.entries(file.services)) {
-    if (!healthcheck || healthcheck.disable) continue;
+    if (healthcheck?.disable) continue;
     const before = earlier.get(key);
     const wanted = wantedProbeOf(key, before, inputs);
     // After a rollback or a withdrawal, the service runs another version than the controller's.
@@ -38,8 +46,9 @@ export function chooseProbes(inputs: ProbeInputs): { readonly probes: StartProbe
     const isStarting = live.length === 0 && startsTasks(key, before, inputs);
     const next = support.obstacle === undefined ? before : support.obstacle === null ? wanted : undefined;
     const probe = live.length > 0 ? live[0] : isStarting ? next : before;
-    if (probe) probes.set(key, probe);
-    else if (isStarting && !support.fixed?.[key]) notes.push(...describeDelay(key, inputs));
+    // Without a healthcheck in the translation, Docker runs the image's check as it is.
+    if (probe && healthcheck) probes.set(key, probe);
+    if (isStarting && !support.fixed?.[key]) notes.push(...describeDelay(key, probes.get(key), inputs));
   }
   return { probes: support.fixed ?? Object.fromEntries(probes), notes };
 }
@@ -61,12 +70,23 @@ function checkOf(key: string, { draft, file, project }: ProbeInputs): CheckTimin
 const isApplicationCheck = (key: string, check: CheckTiming, file: StackFile): boolean =>
   (check.test ?? []).length > 1 && !isDataStore(key, file, check);
 
+/** Only the wait for the first probe keeps clients away from such a service until it listens. */
+function reliesOnDelay(key: string, check: CheckTiming, { draft, file, project }: ProbeInputs): boolean {
+  const { ports, expose } = project.services.get(key)?.value ?? {};
+  const hasClients =
+    [ports, expose].some((list) => Array.isArray(list) && list.length > 0) ||
+    (proposedEntryOf(draft).routes ?? []).some(({ service }) => service === key) ||
+    Object.values(file.services).some((other) => dependenciesOf(other).includes(key));
+  return hasClients && checksOnlyProcess(check);
+}
+
 function wantedProbeOf(key: string, before: StartProbe | undefined, inputs: ProbeInputs): StartProbe | undefined {
   const { draft, file, project } = inputs;
   const check = checkOf(key, inputs);
   const written = writtenIntervalOf(key, project);
   const passedOn = written ? {} : undefined;
-  if (!suppliesDefaults(draft) || !isApplicationCheck(key, check, file)) return passedOn;
+  if (!suppliesDefaults(draft) || !isApplicationCheck(key, check, file) || reliesOnDelay(key, check, inputs))
+    return passedOn;
   // An image that could not be read may have a longer start period.
   if (!draft.imageTimings?.has(key)) return before ?? passedOn;
   return suppliedProbeOf({ ...check, start_interval: written ?? check.start_interval }) ?? passedOn;
@@ -94,14 +114,17 @@ function startsTasks(key: string, before: StartProbe | undefined, inputs: ProbeI
   );
 }
 
-function describeDelay(key: string, inputs: ProbeInputs): readonly string[] {
+function describeDelay(key: string, probe: StartProbe | undefined, inputs: ProbeInputs): readonly string[] {
   const { file, support } = inputs;
   const check = checkOf(key, inputs);
+  // Docker ignores a start interval without a start period.
+  if (probe && (check.start_period ?? probe.periodMs)) return [];
   const delayMs = firstProbeMsOf(support.hasOlderEngine ? { interval: check.interval } : check);
   if (support.obstacle === undefined || delayMs <= START_INTERVAL_MS || !isApplicationCheck(key, check, file))
     return [];
-  const edit =
-    support.obstacle === null
+  const edit = reliesOnDelay(key, check, inputs)
+    ? 'let its healthcheck send it a request, because the current one would pass before it listens'
+    : support.obstacle === null
       ? 'set start_period: 30s and start_interval: 1s in its healthcheck'
       : `set interval: 5s in its healthcheck, because start_interval needs ${support.obstacle}`;
   return [
