@@ -9,10 +9,12 @@ const BACKED_UP = { labels: { 'skep.data': 'home', 'skep.backup': 'files' } };
 const constrainedTo = (constraint: string) => ({ placement: { constraints: [constraint] } });
 
 /** @param deploy of the service `shop_db`, which has a volume */
-function specOf(managers: string, workers = '', deploy: object = BACKED_UP): string {
+function specOf(managers: string, workers = '', deploy: object = BACKED_UP, service = {}): string {
   const { spec, ...header } = anInitSpec('alpha', managers.split(' '), workers.split(' ').filter(Boolean));
   const volumes = [{ type: 'volume', source: 'db', target: '/data' }];
-  const compose = JSON.stringify({ services: { db: { image: 'db:1', volumes, deploy: { replicas: 1, ...deploy } } } });
+  const compose = JSON.stringify({
+    services: { db: { image: 'db:1', volumes, deploy: { replicas: 1, ...deploy }, ...service } },
+  });
   const more = {
     health: { ...spec.health, unhealthyAfter: '20s' },
     backups: { to: 'rest:http://store/', env: 'backup.env' },
@@ -73,6 +75,16 @@ describe('a dead manager whose entry is exchanged', () => {
     const result = await run(specOf('s1'), { ...lost, 270: exchange });
     expect(result).toMatchObject({ holds: ['LocalDataHeld: replace s1'], managers, databaseOn: [] });
     expect(result.status?.holds[0]?.nextSteps?.[1]?.command).toBe(SKEP.restoreLostNode('alpha', 's1'));
+  });
+
+  it('is still held for a volume that the restored dump does not contain', async () => {
+    const targets = { db: '/var/lib/postgresql/data', exports: '/exports' };
+    const volumes = Object.entries(targets).map(([source, target]) => ({ type: 'volume', source, target }));
+    const database = ['', { labels: { 'skep.data': 'home' } }, { image: 'postgres:17', volumes }] as const;
+    const events = { ...lost, 60: edit('s1 s2 s3', ...database), 270: restore, 330: edit('s2 s3 s4', ...database) };
+    const result = await run(specOf('s1', ...database), events);
+    expect(result).toMatchObject({ holds: ['LocalDataHeld: replace s1'], managers, databaseOn: ['s2'] });
+    expect(result.status?.holds[0]?.why).toMatch(/: volume shop_exports of service shop_db$/);
   });
 
   it('keeps a pinned service from starting on a reinstalled server with its name', async () => {

@@ -1,5 +1,6 @@
 import { isServerOn } from '../../../model/data/data-users.ts';
-import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
+import { filledSourcesOf } from '../../../model/data/sources.ts';
+import { copiesOfSources, isCurrent, normalizeSource, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
@@ -31,15 +32,22 @@ export const advanceData = (
     .map((copy) => withVerification(copy, situation));
 
 /** Sets `wasRestored` when a restore supersedes a copy on a user-provided server, and retains it while it is superseded. */
-function withRestored(marked: VolumeCopy, { desired, record, copies }: LiveSituation): VolumeCopy {
+function withRestored(marked: VolumeCopy, situation: LiveSituation): VolumeCopy {
+  const { desired, copies } = situation;
   if (marked.mark !== 'superseded' && !marked.wasRestored) return marked;
   const { wasRestored: _, ...copy } = marked;
   if (copy.mark !== 'superseded' || !usesExistingMachines(desired.spec.spec.provider)) return copy;
   const recorded = copiesOfSources(copies, [copy.source]).find(({ disk }) => disk?.node === copy.disk?.node);
+  return recorded?.wasRestored || isFilledByRestore(copy.source, situation) ? { ...copy, wasRestored: true } : copy;
+}
+
+/** Whether the running restore has put data into the source. A dump leaves the other volumes of its service empty. */
+function isFilledByRestore(source: string, { record, swarm: { services } }: LiveSituation): boolean {
   const { operation } = record.backups ?? {};
-  const isRestored =
-    operation?.kind === 'restore' && operation.data === 'new' && operation.sources.includes(copy.source);
-  return recorded?.wasRestored || isRestored ? { ...copy, wasRestored: true } : copy;
+  if (operation?.kind !== 'restore' || operation.data !== 'new') return false;
+  const service = services.find(({ name }) => name === operation.service);
+  const filled = service ? filledSourcesOf(service, services) : [];
+  return filled.some((name) => operation.sources.includes(name) && normalizeSource(name) === source);
 }
 
 /**
