@@ -38,6 +38,13 @@ describe('the failure of a node', () => {
     ['is a job', [{ ...PINNED, mode: 'replicated-job' }]],
   ])('costs no service that %s', (_, setup) => expect(nodeLossesOf(swarmWith(...setup))).toEqual([]));
 
+  it('is not called harmless while a service with data has no node', () => {
+    const swarm = swarmWith({});
+    const withDatabase = (replicas: number) =>
+      nodeLossesOf({ ...swarm, services: [...swarm.services, aService('db', { ...PINNED, replicas })] });
+    expect([withDatabase(1), withDatabase(0)]).toEqual([undefined, []]);
+  });
+
   it('is not reported for a single node', () =>
     expect(nodeLossesOf(swarmWith(PINNED, ['s1'], MANAGERS.slice(0, 1)))).toBeUndefined());
 

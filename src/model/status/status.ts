@@ -227,7 +227,7 @@ const clusterStatus = z.strictObject({
     .array(nodeLossSchema)
     .optional()
     .describe(
-      'The nodes that are a single point of failure for a service; if absent: the swarm is unreachable, has one node, or runs no service',
+      'The nodes that are a single point of failure for a service; if absent: the swarm is unreachable, has one node or runs no service, or a service with data is down',
     ),
   backups: z.array(backupSchema).optional().describe('Services with data; if absent: the spec does not enable backups'),
   backupRequests: z

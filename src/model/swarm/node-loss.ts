@@ -9,7 +9,7 @@ import type { Member, ServiceView, SwarmView } from './swarm-view.ts';
  * The fault tolerance of the services: for each node, those that do not recover by themselves if it fails. A node without
  * such services is omitted. Free memory and CPU are not considered, and neither are the dependencies between services.
  * @param volumes from the status. Without them, the backups are unknown
- * @returns undefined for a single node, or if no service runs
+ * @returns undefined for a single node, if no service runs, or if the list would be empty while a service with data is down
  */
 export function nodeLossesOf(swarm: SwarmView, volumes?: readonly VolumeStatus[]): NodeLoss[] | undefined {
   const { members, services, tasks } = swarm;
@@ -28,7 +28,18 @@ export function nodeLossesOf(swarm: SwarmView, volumes?: readonly VolumeStatus[]
     const loss = lossOf(service, host, members, volumes);
     if (loss) losses.set(host.hostname, [...(losses.get(host.hostname) ?? []), loss]);
   }
+  const isDownWithData = (service: ServiceView): boolean =>
+    !hosts.has(service.id) &&
+    service.mode === 'replicated' &&
+    service.replicas !== 0 &&
+    localDataOf(service).length > 0;
+  if (losses.size === 0 && services.some(isDownWithData)) return undefined;
   return [...losses.keys()].sort().map((node) => ({ node, services: losses.get(node) ?? [] }));
+}
+
+function localDataOf(service: ServiceView): readonly string[] {
+  const { sources, remote, kinds } = userOf(service);
+  return sources.filter((source) => !remote.includes(source) && kinds[source] !== 'scratch');
 }
 
 /** @param host has all tasks of the service */
@@ -47,8 +58,8 @@ function lossOf(
       meetsConstraints(constraints, other),
   );
   const losesQuorum = host.manager?.reachability === 'reachable' && raftOf(members).margin <= 0;
-  const { sources, remote, kinds, isDiscarded, isGlobal } = userOf(service);
-  const local = sources.filter((source) => !remote.includes(source) && kinds[source] !== 'scratch');
+  const { isDiscarded, isGlobal } = userOf(service);
+  const local = localDataOf(service);
   if (local.length === 0 || isDiscarded || (isGlobal && fitsElsewhere))
     return !fitsElsewhere ? { name, reason: 'Placement' } : losesQuorum ? { name, reason: 'Quorum' } : null;
   const reason = fitsElsewhere && !losesQuorum ? 'Unpinned' : 'Data';
