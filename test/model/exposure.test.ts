@@ -4,6 +4,7 @@ import { stackExposureOf } from '../../src/compose/stack-exposure.ts';
 import { exposureMuteOf } from '../../src/model/exposure/mutes.ts';
 import { declaredExposureWarnings, exposureNotices } from '../../src/model/exposure/notices.ts';
 import { swarmExposureOf } from '../../src/model/exposure/swarm-exposure.ts';
+import type { DataPlane } from '../../src/model/network/data-plane.ts';
 import { noFindings } from '../../src/model/network.ts';
 import { affectsHealth, catalogRowOf } from '../../src/model/problems/catalog.ts';
 import { withoutDismissedAdvice } from '../../src/model/problems/collect.ts';
@@ -46,6 +47,25 @@ describe('the notices about exposure', () => {
       expect(shownWith(mute)).toEqual(all().toSpliced(index, 1));
     },
   );
+
+  it('print a firewall command that admits the declared servers which have yet to join', () =>
+    expect(all()[0]?.cure).toContain('203.0.113.3'));
+
+  it.each([
+    ['203.0.113.3', []],
+    ['203.0.113.9', ['SwarmPortsOpen']],
+  ])('judge rules that also admit %s, which has yet to join, by the spec', (other, kinds) => {
+    const networks = someNetworks(['s1'], []);
+    const servers = networks.servers.map((server) => ({ ...server, id: member.id, address: '203.0.113.1' }));
+    const swarmPortLimit = { ports: ['2377/tcp', '7946/tcp', '7946/udp', '4789/udp'], sources: ['203.0.113.1', other] };
+    const dataPlane = { firewall: {}, swarmPortLimit } as unknown as DataPlane;
+    const exposure = swarmExposureOf(
+      { ...networks, servers },
+      new Map([[member.id, { ...noFindings('busy'), dataPlane }]]),
+    );
+    const notices = exposureNotices(hostsAt('203.0.113'), aSwarm({ members: [member] }), exposure);
+    expect(notices.map(({ kind }) => kind)).toEqual(kinds);
+  });
 
   it('stay if all spec warnings are muted', () => expect(shownWith({ reason: 'SpecWarning' })).toEqual(all()));
 });

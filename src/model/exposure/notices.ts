@@ -24,7 +24,7 @@ export function exposureNotices(
   const ports = swarm.services.flatMap((service) => livePortsOf(service, declared));
   return [
     // On machines that skep creates, the provider controls the firewall.
-    ...(cluster.spec.hosts && probed ? swarmPortNotices(swarm, probed) : []),
+    ...(cluster.spec.hosts && probed ? swarmPortNotices(cluster, swarm, probed) : []),
     ...databaseNotices(cluster, ports),
     ...cleartextNotices(probed?.unencryptedNetworks ?? []),
   ];
@@ -72,11 +72,18 @@ function databaseNotices(cluster: ClusterSpec, ports: readonly ExposedPort[]): r
   });
 }
 
-function swarmPortNotices({ members, init }: SwarmView, { openServers }: SwarmExposure): readonly Notice[] {
-  const names = members.flatMap(({ id, hostname }) => (openServers.includes(id) ? hostname : []));
+function swarmPortNotices(
+  { spec }: ClusterSpec,
+  { members, init }: SwarmView,
+  { openServers, admitted = {} }: SwarmExposure,
+): readonly Notice[] {
+  // Rules without a declared server, such as a new or a spare one, would block its join.
+  const addresses = [...new Set([...members, ...(spec.hosts?.machines ?? [])].flatMap(({ address }) => address ?? []))];
+  const names = members
+    .filter(({ id }) => openServers.includes(id) && !admitted[id]?.every((source) => addresses.includes(source)))
+    .map(({ hostname }) => hostname);
   if (names.length === 0) return [];
   const port = init.dataPathPort || 4789;
-  const addresses = members.flatMap(({ address }) => address ?? []);
   return [
     {
       kind: 'SwarmPortsOpen',

@@ -7,6 +7,8 @@ import type { NetworkFindings, SwarmNetworks } from '../network.ts';
 export interface SwarmExposure {
   /** The servers for which `hasOpenSwarmPorts` is true. */
   readonly openServers: readonly NodeId[];
+  /** For those of them whose rules cover every swarm port: the addresses that they admit, which may be of future members. */
+  readonly admitted?: Readonly<Record<string, readonly string[]>>;
   /** The names of the overlay networks in use whose traffic can reach or leave a public address in cleartext. */
   readonly unencryptedNetworks: readonly string[];
 }
@@ -48,13 +50,24 @@ export function swarmExposureOf(
     const own = [address ?? [], dataPlane.publicAddresses ?? []].flat();
     return hasOpenSwarmPorts(own, dataPlane.swarmPortLimit, members, dataPort) ? id : [];
   });
+  const admitted = openServers.flatMap((id) => {
+    const { firewall, swarmPortLimit: limit } = findings.get(id)?.dataPlane ?? {};
+    const sources = firewall
+      ? limit && limitsSwarmPorts(limit, limit.sources, dataPort) && limit.sources
+      : previous?.admitted?.[id];
+    return sources ? [[id, sources] as const] : [];
+  });
   const endpoints = servers.flatMap(({ id, address }) => findings.get(id)?.dataAddress ?? address ?? []);
   // The ingress network carries requests as they arrived from the internet.
   const unencryptedNetworks = (crossesPublicNetwork(endpoints) ? networks : [])
     .filter(({ isIngress, isEncrypted, used }) => !isIngress && !isEncrypted && used.tasks > 0)
     .map(({ name }) => name);
   if (openServers.length + unencryptedNetworks.length === 0) return undefined;
-  return { openServers: openServers.sort(), unencryptedNetworks: unencryptedNetworks.sort() };
+  return {
+    openServers: openServers.sort(),
+    ...(admitted.length > 0 && { admitted: Object.fromEntries(admitted) }),
+    unencryptedNetworks: unencryptedNetworks.sort(),
+  };
 }
 
 /** @param addresses one for each server */
