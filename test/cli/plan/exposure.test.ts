@@ -38,6 +38,21 @@ describe('a link that leaves the checkout', () => {
     }
   });
 
+  it("changes no count and no code of a plan if its values are skep's own words", async () => {
+    const { put, path, harness, run, reconcile } = await aProjectWithController({}, '0.1');
+    await put('.', { 'runner.env': 'KEY=service-account.json\nMODE=seen,defaults\nSTAGE=prod\n' });
+    await put('clusters', { 'prod.yaml': SPEC, 'stacks/a.yaml': 'services: {web: {image: web}, old: {image: web}}' });
+    await symlink(join(harness.dir, 'runner.env'), path('stacks/a.env'));
+    await reconcile(12);
+    await put('clusters', { 'stacks/a.yaml': 'services: {web: {image: "web:2"}}' });
+    const { output } = await run('plan', '--observed', 'status', '-o', 'json');
+    expect(JSON.parse(output).plans[0]).toMatchObject({
+      place: expect.stringContaining('prod.yaml'),
+      summary: { takeAway: 1 },
+      estimate: { basis: expect.stringMatching(/^(seen|defaults)$/) },
+    });
+  });
+
   it.each([
     ['app/a.env', false],
     ['.git/config', true],
