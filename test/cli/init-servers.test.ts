@@ -154,6 +154,7 @@ describe('skep init --replace', () => {
     const parts = [
       'pg of shop_db: the last backup is 14h old',
       'logs of shop_db: no backup',
+      'Any other service may start with an empty volume',
       SKEP.restoreLostNode('prod', 's1'),
       'not copied: disk=fast ssd\n',
       'LocalDataHeld',

@@ -58,11 +58,12 @@ function describeUnrestoredData(cluster: string, lost: string, status: ClusterSt
     ({ node, snapshot, restoreTo }) => node === lost && snapshot && restoreTo !== undefined && restoreTo !== lost,
   );
   return [
-    `This data on ${lost} has not been restored, and its services do not start on the new server without it:`,
+    `This data on ${lost} has not been restored:`,
     ...volumes.map(({ name, users, lastBackupAt }) => {
       const backup = lastBackupAt ? `the last backup is ${span(Date.parse(lastBackupAt), now)} old` : 'no backup';
       return `  ${name}${users.length > 0 ? ` of ${users.join(', ')}` : ''}: ${backup}`;
     }),
+    'A service that is pinned to its data waits for it. Any other service may start with an empty volume.',
     ...(hasDestination
       ? [
           `A surviving server can take the data now. For a shorter outage, first run: ${SKEP.restoreLostNode(cluster, lost)}`,
