@@ -2,7 +2,7 @@ import type { Caller, TimedCaller } from '../../base/caller.ts';
 import type { Clock } from '../../base/clock.ts';
 import { badInput, CliError } from '../../base/exit.ts';
 import { parseFile } from '../../model/cluster-spec/parse.ts';
-import type { Files } from '../../model/installed/file-set.ts';
+import { type Files, layerDigest } from '../../model/installed/file-set.ts';
 import { type GitSource, PUSHED_PATHS } from '../../model/installed/routes.ts';
 import type { Paths } from '../../model/paths.ts';
 import { withoutRunsOn } from '../runs-on.ts';
@@ -18,12 +18,14 @@ import {
   specIn,
   specsPath,
 } from './cluster-files.ts';
+import { saveControllerSpec } from './controller-spec.ts';
 import { type FileDestination, publishLayer } from './destination.ts';
 import { gitSourceIn, sshHostOf } from './git/source.ts';
 import { cleanCommitOf, describeGitSource, type RemoteFiles, readRemoteFiles } from './git/work-tree.ts';
 import { rememberPush } from './last-push.ts';
 import { localReleaseFiles, removeMovedReleases } from './local-release-store.ts';
 import { rememberMerge } from './parts/last-merge.ts';
+import { mergeForPush } from './parts/merge-spec.ts';
 import { originsFile } from './parts/origins.ts';
 import { partsOf } from './parts/spec-parts.ts';
 import { projectFilesToPush } from './push.ts';
@@ -74,9 +76,31 @@ export async function planFiles(
   const before = gitSourceIn(pushed ?? {});
   if (before?.url === git.url && before.branch === git.branch && before.path === git.path)
     return { project: null, settings: withGit, git, remote: null };
+  if (pushed && !before) await assertHasOtherParts(located, pushed, paths, caller);
   const project = await projectFilesToPush(located, pushed ?? {}, true, paths, caller);
   const remote = await committedFiles(located, project, git, paths, caller);
   return { project, settings: withGit, git, remote };
+}
+
+/** A branch replaces the whole spec, so it would remove or undo the parts that a push leaves to other repositories. */
+async function assertHasOtherParts(local: LocatedSpec, files: Files, paths: Paths, caller: Caller & TimedCaller) {
+  const remote = specIn(files, local.document.name ?? '', paths.specs);
+  if (!remote?.document.spec || !local.document.spec) return;
+  // The files record the origin of each part that a merge has sent.
+  const pushed = { files, digest: layerDigest(files), commit: null, by: '', at: caller.clock.now() };
+  const { decisions, merged } = await mergeForPush({ local, remote, pushed }, [], paths, caller);
+  const missing = decisions.filter(
+    ({ outcome, verdict, sender }) => outcome === 'keep' && (verdict !== 'outdated' || sender !== 'own'),
+  );
+  if (missing.length === 0) return;
+  const command = await saveControllerSpec(merged, local.file.path, paths);
+  throw badInput(
+    [
+      `With --git, the branch supplies the whole spec, but ${local.file.shown} lacks these parts from other repositories: ${missing.map(({ part }) => part).join(', ')}. Nothing was changed.`,
+      'Add them, and the files of any stack without released: true. Then commit and push.',
+      ...(command ? [`To add the parts: ${command}`] : []),
+    ].join('\n'),
+  );
 }
 
 /** Refuses unless the branch has the same files as this directory, so that the first poll changes nothing. */

@@ -111,6 +111,15 @@ describe('repositories that share a cluster', () => {
     expect(controller.versions()).toMatchObject({ engine: 2, shop: 3, blog: 23 });
   });
 
+  it('do not lose their entries when the controller starts to follow one of them', async () => {
+    const { controller, wiki } = await threeProjects();
+    const refused = await wiki.planGit();
+    expect(refused).toEqual(refusal(/other repositories: stacks.shop, stacks.staging, stacks.blog\./));
+    takeOffer(refused);
+    wiki.commit();
+    expect([await wiki.planGit(), wiki.versions()]).toEqual([SILENT, controller.versions()]);
+  });
+
   it('replace no spec that they cannot read', async () => {
     const { controller, shop, blog } = await threeProjects();
     blog.edit({ wiki: 1 });

@@ -13,6 +13,7 @@ import { decodeFile, encodeFile, specIn } from '../../../../src/spec-files/deliv
 import { objectDestination } from '../../../../src/spec-files/delivery/destination.ts';
 import { expectedSpecOf } from '../../../../src/spec-files/delivery/parts/expected-spec.ts';
 import { partsWith } from '../../../../src/spec-files/delivery/parts/merge-spec.ts';
+import { planFiles } from '../../../../src/spec-files/delivery/plan-files.ts';
 import { pushFiles } from '../../../../src/spec-files/delivery/push.ts';
 import { fileSetReleaseStore } from '../../../../src/spec-files/delivery/release-store.ts';
 import { specOriginFile } from '../../../../src/spec-files/delivery/spec-origin.ts';
@@ -140,6 +141,12 @@ export function aSharedController() {
       async push(options: Partial<Parameters<typeof pushFiles>[1]> = {}) {
         const request = { cluster: 'demo', located: await located(), settings: {}, force: false, by: project };
         return resultOf(pushFiles(destination, { ...request, ...options }, paths, caller).then(({ notes }) => notes));
+      },
+      /** Plans `skep install --git` with this repository. */
+      async planGit() {
+        const git = { url: `file://${directory}`, branch: 'main' };
+        const request = { located: await located(), pushed: files(), settings: {}, git };
+        return resultOf(planFiles(request, paths, caller).then(() => []));
       },
       /** Sends the whole committed spec, with a release of `stack` if it is given, and records no parts. */
       async publishAs011(stack?: string): Promise<void> {
