@@ -120,6 +120,17 @@ describe('repositories that share a cluster', () => {
     expect([await wiki.planGit(), wiki.versions()]).toEqual([SILENT, controller.versions()]);
   });
 
+  it('keep a stack file from skep 0.11 once its repository has changed the entry', async () => {
+    const controller = aSharedController();
+    const wiki = controller.repository('wiki', { wiki: 1 });
+    await wiki.publishAs011();
+    wiki.commit({ wiki: 2 });
+    await wiki.push();
+    const blog = controller.repository('blog', { wiki: 2, blog: 1 });
+    blog.commit({ wiki: undefined });
+    expect([await blog.release(), controller.versions().wiki]).toEqual([note(/keeps stacks.wiki/), 2]);
+  });
+
   it('replace no spec that they cannot read', async () => {
     const { controller, shop, blog } = await threeProjects();
     blog.edit({ wiki: 1 });

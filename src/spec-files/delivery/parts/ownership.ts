@@ -63,7 +63,8 @@ export async function ownershipOf(
   async function ownerOf(part: string, { owner, repository, commit }: PartOrigin): Promise<Relation> {
     const release = releases.get(stackOf(part) ?? '');
     if (owner?.length) return relationOf(owner, !release && overlaps(owner, repository) ? commit : null);
-    if (!release) return relationOf([], commit);
+    // skep 0.11 recorded no owner, so the repository that last changed the entry counts.
+    if (!release) return relationOf(stackOf(part) === null ? [] : repository, commit);
     if (release.origin.directory === rootDirectory) return relationOf(addressesOf(release.origin), null);
     const relation = await relationOf(addressesOf(release.origin), release.commit?.commit);
     // A repository that releases nothing may have the specs of all projects.
