@@ -3,6 +3,7 @@ import { describeError } from '../../base/events.ts';
 import { badInput, CliError } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
 import { parseSource } from '../../compose/project/source.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP, UNNAMED_CLUSTER } from '../../model/commands.ts';
 import { type FileSet, type Files, filesOf } from '../../model/installed/file-set.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
@@ -139,7 +140,8 @@ async function tryPush(
   const layer = { ...others, ...(await extra?.(before, sent)), ...project };
   const changes = describeChanges(before, layer);
   const origins = git ? {} : await originsFile({ cluster, pushed, layer, by, earlier: merge?.earlier }, paths, caller);
-  const files = { ...layer, ...origins, ...originAfterPush(current, { ...layer, ...origins }, cluster, paths) };
+  const merged = isMerged ? located.document.spec : null;
+  const files = { ...layer, ...origins, ...originAfterPush(current, { ...layer, ...origins }, merged, cluster, paths) };
   // No commit has a merged spec. With one, skep 0.11 would take its own file for newer, and remove the other entries.
   const mergedCommit = changes.length === 0 ? (pushed?.commit ?? null) : null;
   const commit = isMerged ? mergedCommit : git === null ? await cleanCommitOf(paths.specs, caller) : null;
@@ -202,10 +204,16 @@ export async function projectFilesToPush(
 }
 
 /** Only `skep deploy` reads the earlier specs, and only for a released stack. */
-function originAfterPush({ pushed }: FileSet, layer: Files, cluster: string, { specs }: Paths): Files {
+function originAfterPush(
+  { pushed }: FileSet,
+  layer: Files,
+  merged: ClusterSpec | null,
+  cluster: string,
+  { specs }: Paths,
+): Files {
   const isChanged = describeChanges(pushed?.files ?? {}, layer).length > 0;
   if (!pushed || !isChanged || !Object.keys(layer).some(isReleasePath)) return {};
-  return specOriginFile(pushed, layer, specIn(pushed.files, cluster, specs)?.document.spec ?? null);
+  return specOriginFile(pushed, layer, specIn(pushed.files, cluster, specs)?.document.spec ?? null, merged);
 }
 
 /** The pushed files that the deployed branch needs. The local checkout may be another branch, or outdated. */

@@ -2,6 +2,7 @@ import type { Caller, TimedCaller } from '../../base/caller.ts';
 import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { ReadEntry } from '../../compose/project/entries.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { type FileSet, type Files, filesOf } from '../../model/installed/file-set.ts';
 import type { GitSource } from '../../model/installed/routes.ts';
@@ -65,6 +66,8 @@ interface ReleasePublication {
    * has no part that the controller kept. Both default to true.
    */
   readonly spec?: { readonly isCommitted: boolean; readonly isOwn: boolean };
+  /** See `specOriginFile`. */
+  readonly merged?: ClusterSpec | null;
 }
 
 interface Purge {
@@ -124,7 +127,7 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
   }
 
   async function publish(base: ControllerFiles, publication: ReleasePublication) {
-    const { stack, source, deployments, project, spec, earlier } = publication;
+    const { stack, source, deployments, project, spec, earlier, merged } = publication;
     const { set } = base;
     if (!set?.pushed) throw new Error('the base was not read from this store');
     if (project && base.git) throw new Error('the spec of a controller that follows git is never sent');
@@ -146,7 +149,11 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
     const origins = base.git
       ? {}
       : await originsFile({ cluster, pushed: set.pushed, layer, by, earlier, release }, paths, caller);
-    const files = { ...layer, ...origins, ...specOriginFile(set.pushed, layer, base.located?.document.spec ?? null) };
+    const files = {
+      ...layer,
+      ...origins,
+      ...specOriginFile(set.pushed, layer, base.located?.document.spec ?? null, merged),
+    };
     // The layer's commit stays that of the spec, against which the next push is checked.
     const commit = !project
       ? set.pushed.commit

@@ -54,16 +54,20 @@ export function specOriginOf({ files, commit, by, at }: NonNullable<FileSet['pus
  * The origin file for the layer that replaces `pushed`.
  * @param files the new layer. If its project files are new, the layer itself names their sender
  * @param replaced the controller's spec until now
+ * @param merged the sender's own spec, if the new one has all of its edits, and other parts too. Unless it counts as
+ * earlier, skep 0.11 refuses to release from that repository, and offers a forced push
  */
 export function specOriginFile(
   pushed: NonNullable<FileSet['pushed']>,
   files: Files,
   replaced: ClusterSpec | null,
+  merged: ClusterSpec | null = null,
 ): Files {
   const before = specOriginOf(pushed);
   const isKept = projectDigestOf(files) === projectDigestOf(pushed.files);
   const sender = isKept && { sender: { project: projectDigestOf(files), by: before.by, at: before.at } };
-  const digests = [...(replaced && !isKept ? [specDigestOf(replaced)] : []), ...before.earlier];
+  const superseded = isKept ? [] : [merged, replaced].filter((spec) => spec !== null);
+  const digests = [...superseded.map(specDigestOf), ...before.earlier];
   const earlier = [...new Set(digests)].slice(0, MAX_EARLIER_SPECS);
   return { [SPEC_ORIGIN_PATH]: encodeFile(JSON.stringify({ ...sender, earlier })) };
 }

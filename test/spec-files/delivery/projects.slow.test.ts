@@ -131,6 +131,16 @@ describe('repositories that share a cluster', () => {
     expect([await blog.release(), controller.versions().wiki]).toEqual([note(/keeps stacks.wiki/), 2]);
   });
 
+  it('can still release with skep 0.11 after a merge of all their edits', async () => {
+    const { shop, wiki } = await threeProjects();
+    shop.commit({ shop: 2 });
+    await shop.release();
+    expect([await shop.isEarlierFor011(), await wiki.isEarlierFor011()]).toEqual([true, true]);
+    shop.commit({ shop: 3, staging: 3 });
+    await shop.release();
+    expect(await shop.isEarlierFor011()).toBe(false);
+  });
+
   it('replace no spec that they cannot read', async () => {
     const { controller, shop, blog } = await threeProjects();
     blog.edit({ wiki: 1 });

@@ -58,12 +58,13 @@ function withChange(own: unknown, before: unknown, after: unknown): unknown {
  * one that has changes which this directory has not seen: `skep push` replaces those.
  */
 export async function specPublicationOf(
-  { local, merge }: SpecChoice,
+  choice: SpecChoice,
   sent: LocatedSpec,
   { set }: ControllerFiles,
   paths: Paths,
   caller: Caller,
 ) {
+  const { local, merge } = choice;
   const cluster = sent.document.name ?? '';
   const before = set?.pushed?.files ?? {};
   const stays = (part: string): boolean =>
@@ -79,7 +80,9 @@ export async function specPublicationOf(
   const ignored = names.length > 0 ? await ignoredPaths(paths.specs, names, caller).catch(() => []) : [];
   const unseen = set ? await unseenPaths(cluster, set, { ...before, ...changed }, paths, caller) : [];
   const kept = filterFiles(before, (path) => [...ignored, ...unseen].includes(path));
+  const isFullyMerged = merge && partsWith(merge, 'keep').length > 0 && partsWith(merge, 'skip').length === 0;
   return {
+    merged: isFullyMerged ? localSpecAfter(choice, sent.file.text).document.spec : null,
     project: withKeptFiles({ ...files, ...kept }, before, cluster),
     spec: { isCommitted: sent.file.text === local.file.text, isOwn: !merge?.kept.length },
   };

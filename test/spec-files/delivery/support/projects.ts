@@ -16,7 +16,7 @@ import { partsWith } from '../../../../src/spec-files/delivery/parts/merge-spec.
 import { planFiles } from '../../../../src/spec-files/delivery/plan-files.ts';
 import { pushFiles } from '../../../../src/spec-files/delivery/push.ts';
 import { fileSetReleaseStore } from '../../../../src/spec-files/delivery/release-store.ts';
-import { specOriginFile } from '../../../../src/spec-files/delivery/spec-origin.ts';
+import { specDigestOf, specOriginFile } from '../../../../src/spec-files/delivery/spec-origin.ts';
 import { findClusterSpec } from '../../../../src/spec-files/find-spec.ts';
 import { remoteOf } from '../../../../src/spec-files/git-remote.ts';
 import { temporaryDirectory } from '../../../controller/loop/support/specs.ts';
@@ -154,6 +154,11 @@ export function aSharedController() {
         const layer = { ...files(), 'project/demo.yaml': encodeFile(text()), ...released };
         const all = { ...layer, ...(set.pushed && specOriginFile(set.pushed, layer, spec())) };
         await destination.publish({ layer: 'pushed', files: all, commit: git('rev-parse', 'HEAD'), by: project });
+      },
+      /** Whether a release by skep 0.11 would keep the controller's spec, instead of being refused. */
+      async isEarlierFor011(): Promise<boolean> {
+        const [{ document }, { specOrigin }] = [await located(), await store.read()];
+        return Boolean(document.spec && specOrigin?.earlier.includes(specDigestOf(document.spec)));
       },
       /** Whether the controller has the spec that `skep wait` waits for. */
       async isAwaited(): Promise<boolean> {
