@@ -17,6 +17,7 @@ import { type AddCommand, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parsePositiveDuration, timeoutFlag } from '../flags.ts';
+import type { WaitOptions } from '../wait/wait-for.ts';
 
 interface Flags extends PathFlags {
   readonly file?: string;
@@ -79,8 +80,8 @@ export const addWait: AddCommand = ({ register, context, action }) => {
       // With `--well-for`, the first failure aborts the other waits, so that a pipeline fails fast.
       const controller = new AbortController();
       const signal = wellForMs === 0 ? context.signal : AbortSignal.any([context.signal, controller.signal]);
-      const waits = targets.map(async ({ name, target }) => {
-        const request = { name, target, statusDir: paths.status, timeoutMs, wellForMs };
+      const waits = targets.map(async (named) => {
+        const request = { ...named, statusDir: paths.status, timeoutMs, wellForMs };
         const code = await waitFor(request, { ...context, signal });
         if (code !== EXIT.success) controller.abort();
         return code;
@@ -95,12 +96,20 @@ export const addWait: AddCommand = ({ register, context, action }) => {
   );
 };
 
-interface NamedTarget {
-  readonly name: string;
-  readonly target: WaitTarget;
-}
+type NamedTarget = Pick<WaitOptions, 'name' | 'target' | 'nextSpecHash'>;
 
 async function targetFor(local: LocatedSpec, flags: Flags, paths: Paths, context: CliContext): Promise<NamedTarget> {
+  const { followExpectedSpec } = await import('../remote/expected-spec.ts');
+  const nextSpecHash = flags.for === 'Deleted' ? undefined : await followExpectedSpec(local, paths, context);
+  return { ...(await currentTargetFor(local, flags, paths, context)), nextSpecHash };
+}
+
+async function currentTargetFor(
+  local: LocatedSpec,
+  flags: Flags,
+  paths: Paths,
+  context: CliContext,
+): Promise<NamedTarget> {
   const { readExpectedSpec } = await import('../remote/expected-spec.ts');
   const expected = flags.for === 'Deleted' ? null : await readExpectedSpec(local, 'lastRun', paths, context);
   const { document, file } = expected?.located ?? local;
@@ -159,8 +168,9 @@ async function targetFor(local: LocatedSpec, flags: Flags, paths: Paths, context
 }
 
 /** With `--stack`, any version of the spec counts in which that stack has the same files and routes. */
-async function limitedToStack({ name, target }: NamedTarget, { stack }: Flags, paths: Paths): Promise<NamedTarget> {
-  if (stack === undefined) return { name, target };
+async function limitedToStack(named: NamedTarget, { stack }: Flags, paths: Paths): Promise<NamedTarget> {
+  if (stack === undefined) return named;
+  const { name, target } = named;
   const declared = specsNamed(await readSpecDirectory(paths.specs), name)[0]?.document.spec?.spec.stacks ?? [];
   const reported = (await readStatus(paths.status, name))?.status.stacks ?? [];
   const known = [...new Set([...declared, ...reported].map((one) => one.name))];

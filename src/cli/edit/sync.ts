@@ -3,6 +3,7 @@ import { EXIT } from '../../base/exit.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { Paths } from '../../model/paths.ts';
+import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
 import { timeoutFlag } from '../flags.ts';
 import { waitFor, warnIfNoController } from '../wait/wait-for.ts';
@@ -37,5 +38,9 @@ export async function syncReady(
   }
   const { sentSpecHashOf } = await import('../../spec-files/delivery/parts/last-merge.ts');
   const target = { for: 'Ready', specHash: await sentSpecHashOf(spec, paths) } as const;
-  return waitFor({ name: spec.metadata.name, target, statusDir: paths.status, timeoutMs: flags.timeout }, context);
+  const { name } = spec.metadata;
+  const [located] = spec.spec.controller ? specsNamed(await readSpecDirectory(paths.specs), name) : [];
+  const nextSpecHash =
+    located && (await (await import('../remote/expected-spec.ts')).followExpectedSpec(located, paths, context));
+  return waitFor({ name, target, nextSpecHash, statusDir: paths.status, timeoutMs: flags.timeout }, context);
 }

@@ -18,7 +18,7 @@ export async function readExpectedSpec(
 ): Promise<ExpectedSpec | null> {
   const { name, spec } = located.document;
   if (!name || !spec?.spec.controller || context.env.SKEP_INSTALLED) return null;
-  const reported = (await readStatus(paths.status, name).catch(() => null))?.status.specHash;
+  const reported = await reportedHashOf(name, paths);
   const hash = specHashOf(spec);
   const isWhole = (reported ?? hash) === hash && (await sentSpecHashOf(spec, paths)) === hash;
   if (isWhole || (await readController(paths.status))?.git) return null;
@@ -36,3 +36,22 @@ export async function readExpectedSpec(
     return null;
   }
 }
+
+/**
+ * For `WaitOptions.nextSpecHash`: another repository may change its parts during a wait. Merges again once for each spec that
+ * the status reports after this call.
+ */
+export async function followExpectedSpec(located: LocatedSpec, paths: Paths, context: CliContext) {
+  const { name, spec } = located.document;
+  if (!name || !spec?.spec.controller) return undefined;
+  let known = await reportedHashOf(name, paths);
+  return async (reported: string): Promise<string | null> => {
+    if (reported === known) return null;
+    known = reported;
+    const expected = await readExpectedSpec(located, 'lastRun', paths, context);
+    return specHashOf(expected?.located.document.spec ?? spec);
+  };
+}
+
+const reportedHashOf = async (name: string, paths: Paths) =>
+  (await readStatus(paths.status, name).catch(() => null))?.status.specHash;

@@ -34,6 +34,8 @@ export interface WaitOptions {
   readonly quietMs?: number;
   /** Asked while the controller has not seen the target. Returns why it never will, or null. */
   readonly findReplacement?: (() => Promise<string | null>) | undefined;
+  /** Asked while the status reports another spec than the target. Returns the hash to wait for instead, or null. */
+  readonly nextSpecHash?: ((reported: string) => Promise<string | null>) | undefined;
 }
 
 /** How a wait has ended. After a timeout or an interrupt, the result is still `waiting`. */
@@ -79,11 +81,12 @@ export const printTimed = (subject: string, text: string, context: CliContext): 
 
 /** Like `waitFor`, for a caller that reports the outcome itself. */
 export async function pollTarget(
-  { name, target, statusDir, timeoutMs, wellForMs = 0, quietMs = 0, findReplacement }: WaitOptions,
+  { name, target: first, statusDir, timeoutMs, wellForMs = 0, quietMs = 0, findReplacement, nextSpecHash }: WaitOptions,
   context: CliContext,
 ): Promise<WaitOutcome> {
   const { clock, signal } = context;
   const { showProgress } = context.stderr;
+  let target = first;
   let remainingMs = timeoutMs;
   let stability = INITIAL_STABILITY;
   const shouldPrint = createProgressFilter(quietMs);
@@ -91,6 +94,7 @@ export async function pollTarget(
   let askedAt = startedAt;
   for (let polls = 0; ; polls++) {
     const file = await readStatus(statusDir, name);
+    if (file && nextSpecHash) target = await withNextSpec(target, file, nextSpecHash);
     const polledAt = clock.monotonic();
     const controller = await readController(statusDir);
     let result: WaitResult;
@@ -145,6 +149,16 @@ export async function pollTarget(
     if (polledAt - startedAt < EAGER_FETCH_MS) await context.mirror?.refresh();
     if (!isHealthy) remainingMs -= clock.monotonic() - polledAt;
   }
+}
+
+async function withNextSpec(
+  target: WaitTarget,
+  file: StatusFile,
+  nextSpecHash: NonNullable<WaitOptions['nextSpecHash']>,
+): Promise<WaitTarget> {
+  const { specHash, observedSpecHash } = file.status;
+  if (!specHash || [null, specHash, observedSpecHash].includes(target.specHash)) return target;
+  return { ...target, specHash: (await nextSpecHash(specHash)) ?? target.specHash };
 }
 
 /** A missing status means that the cluster is deleted only if a controller has written to this directory, and the directory is readable. */
