@@ -12,7 +12,7 @@ import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-
 import { intentOf } from '../nodes.ts';
 import { setNode } from '../set-node.ts';
 import { recheckAfter } from '../situation.ts';
-import { leftBehindHold } from './left-behind.ts';
+import { leftBehindHold, volatileDataHold } from './left-behind.ts';
 import { localDataHold } from './local-data.ts';
 import { drainModeOf, isJob } from './placement.ts';
 import { planSurge } from './surge.ts';
@@ -220,6 +220,8 @@ export function drainSafetyHold(
   }: Omit<DrainRequest, 'now' | 'term' | 'why' | 'isUrgent'>,
 ): Hold | null {
   const what = `${intent} ${member.hostname}`;
+  const volatileHold = comesBack && volatileDataHold(cluster, { machine, member }, swarm, what);
+  if (volatileHold && pool.localData === 'Protect') return volatileHold;
   const dataHold = comesBack
     ? leftBehindHold(cluster, { machine, member }, swarm, what)
     : localDataHold(cluster, { machine, member }, swarm, intent);

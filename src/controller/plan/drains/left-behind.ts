@@ -1,4 +1,5 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { volatileDataAdvice, volatileDataOf } from '../../../model/data/volatile-data.ts';
 import { type Advice, clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { Machine } from '../../../model/observed.ts';
@@ -105,6 +106,43 @@ export function leftBehindHold(
       .join('; '),
     ...clearedBy(...abandoned.flatMap(({ service }) => remediationFor(cluster, service, node.member, swarm))),
   };
+}
+
+/**
+ * The hold on draining a node that runs a database on an anonymous volume, which Docker deletes with the task. Pinning
+ * the service does not help. Null if the node runs none.
+ * @param what the held action
+ */
+export function volatileDataHold(
+  cluster: string,
+  { machine, member }: { readonly machine: Machine; readonly member: Member },
+  swarm: SwarmView,
+  what: string,
+): Hold | null {
+  if (isDiscarded(member.labels)) return null;
+  const running = tasksOn(member.id, swarm).filter(
+    ({ desired, state }) => desired === 'running' && state === 'running',
+  );
+  for (const service of swarm.services) {
+    const directory = volatileDataOf(service);
+    if (directory === undefined || !running.some(({ serviceId }) => serviceId === service.id)) continue;
+    return {
+      reason: 'LocalDataHeld',
+      what,
+      machine: machine.id,
+      why: `service ${service.name} would restart with an empty database, because ${directory} is on no named volume`,
+      ...clearedBy(
+        volatileDataAdvice(cluster, service, directory),
+        losingData(
+          commandStep(
+            'or let it start without its data: ',
+            REMEDIATION_COMMANDS.discardServiceData(cluster, service.name),
+          ),
+        ),
+      ),
+    };
+  }
+  return null;
 }
 
 /**

@@ -135,6 +135,29 @@ function volume(name: string) {
   return { kind: 'volume', name } as const;
 }
 
+describe('a database on an anonymous volume, on a node that is upgraded or rebooted', () => {
+  function drain(at: At) {
+    const pinned = { constraints: ['node.hostname==a'], labels: { 'skep.drain': 'force', ...at.service?.labels } };
+    const swarm = swarmOf({ ...at, service: { ...pinned, volatileDirectory: '/var/lib/postgresql/data' } });
+    const [member] = swarm.members as readonly [Member];
+    const pool = { localData: 'Protect', rollout: rolloutPolicy(aSpec().spec.rollout, {}, 2) } as const;
+    const request = { machine: aMachine('a'), member, swarm, pool, comesBack: true, intent: 'replace' } as const;
+    return planDrain('demo', { ...request, now: START, term: 1, why: 'test' });
+  }
+
+  it('holds the drain, although it is pinned and may be stopped', () =>
+    expect(drain({})).toMatchObject({
+      kind: 'held',
+      hold: { reason: 'LocalDataHeld', release: expect.stringContaining(DISCARD) },
+    }));
+
+  it.each<[string, At]>([
+    ['its data is disposable', { service: { labels: { 'skep.data': 'discard' } } }],
+    ["the node's data is disposable", { labels: { 'skep.data': 'discard' } }],
+    ['it has no task there', { on: [] }],
+  ])('does not hold it if %s', (_, at) => expect(drain(at).kind).toBe('begin'));
+});
+
 describe('a job with data on a node that returns after its drain', () => {
   const job = { mode: 'replicated-job', localData: ['rows'] } as const;
   const pool = { localData: 'Protect', rollout: rolloutPolicy(aSpec().spec.rollout, {}, 2) } as const;
