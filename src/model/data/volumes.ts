@@ -61,8 +61,11 @@ const copySchema = z.object({
   /**
    * Set on the copy that a move has emptied, until the services have proved to work on the destination. `at` is when the
    * move ended. `tasks` is a digest of the IDs of the tasks that have run there since `since`, or empty if one is missing.
+   * `stoppedAt` is when the move stopped the services.
    */
-  unverified: optional(z.object({ at: z.number(), since: z.number(), tasks: z.string() })),
+  unverified: optional(
+    z.object({ at: z.number(), since: z.number(), tasks: z.string(), stoppedAt: optional(z.number()) }),
+  ),
   /** The keys of the confirmed findings about this copy, until the change has happened or is reverted. */
   allowed: optional(z.array(z.string())),
   /** An operator has agreed that its users continue without it. */

@@ -63,8 +63,9 @@ function withEmptied(source: string, copies: readonly VolumeCopy[], situation: L
   const hasReplicas = [move.replicas, ...Object.values(move.others ?? {})].some((count) => count > 0);
   const needsVerification =
     move.emptied === move.from && hasReplicas && !usesExistingMachines(desired.spec.spec.provider);
+  const stop = move.stoppedAt !== undefined && { stoppedAt: move.stoppedAt };
   // A canceled move back does not verify the move before it.
-  const unverified = needsVerification ? { at: now, since: now, tasks: '' } : previous?.unverified;
+  const unverified = needsVerification ? { at: now, since: now, tasks: '', ...stop } : previous?.unverified;
   return [
     ...copies.filter(({ disk }) => disk?.node !== move.emptied),
     { source, disk: diskOf(node), users: [move.service], mark: 'emptied', ...(unverified && { unverified }) },

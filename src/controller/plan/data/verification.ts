@@ -1,18 +1,20 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
+import { userOf } from '../../../model/data/data-users.ts';
 import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { sha256 } from '../../../model/hash.ts';
-import { formatUtcTime } from '../../../model/iso-time.ts';
-import { withoutCertificateFaults } from '../../../model/sites/http-check.ts';
+import { formatUtcTime, fromIsoTime } from '../../../model/iso-time.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { type HttpCheck, isCheckDown, withoutCertificateFaults } from '../../../model/sites/http-check.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { backupMethodOf } from '../backups/method.ts';
+import { backupMethodOf, reasonCannotStop } from '../backups/method.ts';
 import { isJob, tasksOn } from '../drains/placement.ts';
 import { servicesSharingVolumes } from '../moves/may-move.ts';
 import type { Node } from '../nodes.ts';
 import { underReplicatedServices } from '../rollout/pace.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
-import { nodeNamed } from './users.ts';
+import { discardsData, nodeNamed } from './users.ts';
 
 /**
  * Verifies a move: its source keeps the files as of the stop, and may be removed only once the services have worked on
@@ -21,6 +23,8 @@ import { nodeNamed } from './users.ts';
 
 /** A move that is still unverified after this many periods of `health.unhealthyAfter` needs an operator. */
 const MAX_PERIODS = 3;
+/** An HTTP check that had been down for this long when the services stopped was not broken by their move. */
+const MIN_PRIOR_OUTAGE_MS = 60_000;
 
 interface Shortfall {
   /** What is still missing. */
@@ -73,29 +77,51 @@ function verificationOf(
   if (!recorded || !disk) return null;
   const { swarm, desired, now } = situation;
   const user = swarm.services.find((service) => !isJob(service) && service.localData.includes(source));
-  const to = copiesOfSources(currentCopies(situation), [source]).find(isCurrent)?.disk?.node;
+  const to = user && dataHostnameOf(source, user, situation);
   if (!user || to === undefined) return null;
   const destination = nodeNamed(to, situation);
   const group = servicesSharingVolumes(user, swarm).filter((service) => !isJob(service) && service.replicas !== 0);
-  const tasks = taskDigestOf(group, destination, situation);
+  const lasting = lastingServicesOf(group);
+  const tasks = taskDigestOf(lasting, destination, situation);
   const unverified = tasks === recorded.tasks ? recorded : { ...recorded, since: now, tasks };
   const periodMs = (destination?.pool ?? desired.pools[0]).health.unhealthyAfterMs;
   const stableAt = unverified.since + periodMs;
   const isOverdue = now - recorded.at > MAX_PERIODS * periodMs;
-  const names = group.map(({ name }) => name).join(' and ') || user.name;
+  const names = lasting.map(({ name }) => name).join(' and ') || user.name;
   const instability =
     tasks === '' || isOverdue
       ? `the tasks of ${names} have not run on ${to} for ${describeDuration(periodMs)} without a restart`
       : `${names} must keep running on ${to} until ${formatUtcTime(stableAt)}`;
   const why =
     destinationProblemOf(to, destination, situation) ??
-    (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation));
+    (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation, recorded.stoppedAt));
   const shortfalls: readonly Shortfall[] = [
     ...(why === null ? [] : [{ why, hasFailed: isOverdue }]),
     ...group.flatMap((service) => missingBackupOf(service, to, recorded.at, situation) ?? []),
   ];
   const shortfall = shortfalls.find(({ hasFailed }) => hasFailed) ?? shortfalls[0] ?? null;
   return { service: user.name, from: disk.node, to, unverified, stableAt, shortfall };
+}
+
+/** The node that has the volume's current data. The record has no copy on a node that discards its data. */
+function dataHostnameOf(source: string, user: ServiceView, situation: LiveSituation): string | undefined {
+  const current = copiesOfSources(currentCopies(situation), [source]).find(isCurrent);
+  if (current) return current.disk?.node;
+  const pinned = nodeNamed(pinnedNodeFromConstraints(user) ?? '', situation);
+  return pinned && discardsData(pinned) ? pinned.member?.hostname : undefined;
+}
+
+/** Whether all replicas have exited with 0, and Docker does not restart them. */
+const hasCompleted = ({ replicas, done, deployment }: ServiceView): boolean =>
+  (deployment?.done ?? done ?? 0) >= (replicas ?? 1);
+
+/** The services whose tasks must last. Those that exit on purpose are exempt if another one can prove the move. */
+function lastingServicesOf(group: readonly ServiceView[]): readonly ServiceView[] {
+  const lasting = group.filter((service) => {
+    const { database, otherDatabase } = userOf(service);
+    return database || otherDatabase || !(hasCompleted(service) || service.deployment?.recycling?.isExpected);
+  });
+  return lasting.length > 0 ? lasting : group;
 }
 
 /** Identifies the tasks that run on the node. Empty unless every service runs all its replicas there. */
@@ -126,17 +152,28 @@ function destinationProblemOf(
   if (swarm.members.some(({ state }) => state === 'unknown')) return 'the swarm does not list all its nodes yet';
   if (node?.member?.state !== 'ready' || node.machine.engine === null) return `${hostname} is not ready`;
   if (node.machine.leaving) return `${hostname} is being terminated`;
+  // skep does not protect such a node.
+  if (discardsData(node)) return null;
   const { instance } = node.machine;
   const isUnprotected = instance ? instance.protection && instance.protection.state !== 'on' : desired.spec.spec.aws;
   return isUnprotected ? `the termination protection of ${hostname} is not confirmed` : null;
 }
 
-/** Describes a service of the group's stacks that lacks tasks, or an HTTP check of them that does not pass. Otherwise null. */
-export function stackProblemOf(group: readonly ServiceView[], { swarm, httpChecks }: LiveSituation): string | null {
+/**
+ * Describes a service of the group's stacks that lacks tasks, or an HTTP check of them that does not pass. Otherwise null.
+ * @param stoppedAt when a move stopped the group. A check that has been down since before then is ignored
+ */
+export function stackProblemOf(
+  group: readonly ServiceView[],
+  { swarm, httpChecks }: LiveSituation,
+  stoppedAt?: number,
+): string | null {
   const stacks = group.flatMap(({ labels }) => labels[STACK_LABEL] ?? []);
   const services = swarm.services.filter(({ labels }) => stacks.includes(labels[STACK_LABEL] ?? ''));
+  const wasDown = (check: HttpCheck): boolean =>
+    stoppedAt !== undefined && isCheckDown(check) && fromIsoTime(check.since) <= stoppedAt - MIN_PRIOR_OUTAGE_MS;
   const check = withoutCertificateFaults(httpChecks).find(
-    ({ stack, state }) => stacks.includes(stack) && state !== 'Passing',
+    (each) => stacks.includes(each.stack) && each.state !== 'Passing' && !wasDown(each),
   );
   return (
     underReplicatedServices({ ...swarm, services })[0]?.what ??
@@ -149,13 +186,18 @@ function missingBackupOf(
   service: ServiceView,
   to: string,
   movedAt: number,
-  { record, desired }: LiveSituation,
+  { record, desired, swarm }: LiveSituation,
 ): Shortfall | null {
   const { name } = service;
   const { good, movedTo, failed, shrunk } = record.backups?.services[name] ?? {};
-  if (backupMethodOf(service) === null || (good?.node === to && movedTo === undefined)) return null;
+  const method = backupMethodOf(service);
+  if (method === null || (good?.node === to && movedTo === undefined)) return null;
   const failure = (why: string): Shortfall => ({ why, hasFailed: true, lacksBackup: name });
   if (!desired.spec.spec.backups) return failure(`${name} cannot be backed up from ${to} without spec.backups`);
+  const obstacle = hasCompleted(service)
+    ? 'its tasks have exited'
+    : method.mode === 'stop' && reasonCannotStop(service, swarm);
+  if (obstacle) return failure(`${name} cannot be backed up from ${to}: ${obstacle}`);
   if (failed && failed.at >= movedAt) return failure(`the backup of ${name} from ${to} failed: ${failed.why}`);
   if (shrunk?.node === to) return failure(`the backup of ${name} from ${to} has less than half of the previous size`);
   return { why: `${name} has not been backed up from ${to} yet`, hasFailed: false };

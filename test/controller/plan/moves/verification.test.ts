@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { ServiceBackupRecord } from '../../../../src/model/data/backups.ts';
 import { packCopies, unpackCopies } from '../../../../src/model/data/volumes.ts';
+import { isoTime } from '../../../../src/model/iso-time.ts';
 import type { Observed } from '../../../../src/model/observed.ts';
+import { pinToNode } from '../../../../src/model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../../src/model/stack.ts';
+import type { ServiceView, StackFacts } from '../../../../src/model/swarm/swarm-view.ts';
 import { aDesired, aService, aTask, START } from '../../../support/planner/builders.ts';
 import { ADMITTED, aSituation, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
 import {
@@ -94,6 +97,49 @@ describe('the source of a move', () => {
   it.each(['Pending', 'Failing'] as const)('stays while an HTTP check of the stack is %s', (state) => {
     const httpChecks = [{ stack: 'shop', url: 'https://shop.test', state, because: '', since: '' }];
     expect(atMinute(5, afterMove(), { httpChecks })).toMatchObject(STAYS);
+  });
+
+  it('is not held by an HTTP check that had long been failing when the service stopped', () => {
+    const withFailureSince = (since: number) =>
+      atMinute(5, afterMove({}, { stoppedAt: START - MINUTE }), {
+        httpChecks: [{ stack: 'shop', url: 'https://shop.test', state: 'Failing', because: '', since: isoTime(since) }],
+      });
+    expect(withFailureSince(START - 10 * MINUTE)).toMatchObject(LEAVES);
+    expect(withFailureSince(START - MINUTE - 1_000)).toMatchObject(STAYS);
+  });
+
+  it('is verified although the destination discards its data, and so is never protected', () => {
+    const discarding = withMember(afterMove(), W2, { labels: { ...ADMITTED('web'), 'skep.data': 'discard' } });
+    const world = withMachine(discarding, W2, { instance: { state: 'running', protection: { state: 'off' } } });
+    expect(atMinute(4, world)).toMatchObject(STAYS);
+    expect(atMinute(5, world)).toMatchObject(LEAVES);
+  });
+
+  function withSharer(world: Situation, over: Partial<ServiceView>, taskIds: readonly string[] = []): Situation {
+    const sharer = aService('sharer', { localData: ['rows'], ...pinToNode(W2), ...over });
+    return withSwarm(world, {
+      services: [...world.swarm.services.filter(({ name }) => name !== 'sharer'), sharer],
+      tasks: [aTask('shop_db', `n-${W2}`), ...taskIds.map((id) => aTask('sharer', `n-${W2}`, { id }))],
+    });
+  }
+
+  it('waits for a service that shares the volume, unless that has completed', () => {
+    expect(atMinute(5, withSharer(afterMove(), { restart: 'on-failure' }))).toMatchObject(STAYS);
+    expect(atMinute(5, withSharer(afterMove(), { restart: 'on-failure', done: 1 }))).toMatchObject(LEAVES);
+  });
+
+  it('is not held by the new tasks of a worker that is expected to exit', () => {
+    const worker = { deployment: { recycling: { waiting: 0, isExpected: true } } as StackFacts };
+    const { next } = atMinute(0, withSharer(afterMove(), worker, ['first']));
+    expect(atMinute(5, withSharer(next, worker, ['second']))).toMatchObject(LEAVES);
+  });
+
+  it('is held, and does not wait forever, if the backup from the destination cannot start', () => {
+    const world = withDatabase(afterMove(), W2, { labels: { 'skep.backup': 'stop' } }, { movedTo: W2 });
+    expect(atMinute(5, withSharer(world, {}, ['first']))).toMatchObject({
+      ...STAYS,
+      holds: [{ reason: 'LocalDataHeld', why: expect.stringContaining('cannot be backed up') }],
+    });
   });
 
   it('S41: is held again if the destination is down after the verification', () => {
