@@ -33,6 +33,11 @@ describe('skep init on a server without Docker, whose apt offers only Docker 29'
   });
   afterAll(() => site?.down());
 
+  async function countLogins(): Promise<number> {
+    const laptop = address.replace(/\d+$/, '1');
+    return Number(await onServer(`journalctl -u ssh | grep -c 'Accepted publickey for root from ${laptop} '`));
+  }
+
   it('is what a command without a spec suggests, and installs Docker, a swarm and the controller', async () => {
     const { text } = await site.attempt('skep deploy');
     const type = (line: string) => site.type(line.replace('SERVER', address));
@@ -49,8 +54,7 @@ describe('skep init on a server without Docker, whose apt offers only Docker 29'
   });
 
   it('has logged in once, and left a Docker that is held and stores images in containerd', async () => {
-    const laptop = address.replace(/\d+$/, '1');
-    expect(await onServer(`journalctl -u ssh | grep -c 'Accepted publickey for root from ${laptop} '`)).toBe('1');
+    expect(await countLogins()).toBe(1);
     expect(await onServer('apt-mark showhold')).toContain('docker-ce');
     expect(await onServer("docker info --format '{{.DriverStatus}}'")).toContain('io.containerd.snapshotter');
   });
@@ -65,6 +69,12 @@ describe('skep init on a server without Docker, whose apt offers only Docker 29'
       "docker inspect -f '{{json .HostConfig.LogConfig.Config}}' $(docker ps -qf name=shop)",
     );
     expect(JSON.parse(logOptions)).toEqual({ 'max-size': '20m', 'max-file': '5' });
+  });
+
+  it('is followed by commands that each log in once', async () => {
+    expect(await countLogins()).toBe(2);
+    for (const line of ['skep logs prod shop_web', 'skep exec prod shop_web -- true']) await site.type(line);
+    expect(await countLogins()).toBe(4);
   });
 
   it("leaves a server on which the manual's remedies for Docker 29 work", async () => {
