@@ -1,14 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Transform } from 'node:stream';
-import { createRelay, type Manner } from './engine-relay.ts';
-
-/** A proxy that makes an older engine look like Docker 29: the host's engine, and the engines in its containers that are dialled through it. */
-export interface Docker29 {
-  readonly dockerHost: string;
-  end(): void;
-}
+import { type Manner, splitVersion } from './engine-relay.ts';
 
 /** The API versions of Docker 29.3 to 29.7, as minor numbers. The engine behind the proxy is asked in the newest that it has. */
 const API = { lowest: 40, highest: 55 } as const;
@@ -23,27 +14,27 @@ type Some = Record<string, unknown>;
  * fields that answers lack from 1.52 on, and that an update of a service below 1.52 erases how its tasks swap. Nodes and tasks still run
  * as on the older engine.
  */
-export async function startDocker29(dockerHost: string): Promise<Docker29> {
+export function imitateDocker29(): Manner {
   /** `SwapBytes` and `MemorySwappiness` by service: engines before 29 do not know these fields. */
   const swaps = new Map<string, Some>();
-  const manner: Manner = {
+  return {
     headers: { 'api-version': `1.${API.highest}` },
     ask(url) {
-      const [version, path] = split(url);
+      const [version, path] = splitVersion(url);
       const asked = version ?? API.highest;
       if (asked >= API.lowest && asked <= API.highest) return path;
       const limit = asked < API.lowest ? `old. Minimum supported API version is 1.${API.lowest}` : 'new.';
       return { status: 400, message: `client version 1.${asked} is too ${limit}` };
     },
     took(_, url, body, answer) {
-      const [version, path] = split(url);
+      const [version, path] = splitVersion(url);
       const service = /^\/services\/([a-z0-9]+)/.exec(path)?.[1];
       if (!service) return;
       const id = service === 'create' ? (answer as { ID: string }).ID : service;
       swaps.set(id, (version ?? API.highest) < 52 ? {} : swapOf(body as Some));
     },
     say(url, answer) {
-      const [version, path] = split(url);
+      const [version, path] = splitVersion(url);
       if (path === '/version')
         return { ...(answer as Some), ApiVersion: `1.${API.highest}`, MinAPIVersion: `1.${API.lowest}` };
       if ((version ?? API.highest) < 52) return answer;
@@ -51,25 +42,8 @@ export async function startDocker29(dockerHost: string): Promise<Docker29> {
       if (!/^\/services(\?|$|\/[^/]+$)/.test(path)) return answer;
       return Array.isArray(answer) ? answer.map((one) => withSwap(one, swaps)) : withSwap(answer as Some, swaps);
     },
-    stream: (url) => (split(url)[1].startsWith('/events') ? withoutOldEventFields() : null),
+    stream: (url) => (splitVersion(url)[1].startsWith('/events') ? withoutOldEventFields() : null),
   };
-  const relay = createRelay({ socketPath: dockerHost.slice('unix://'.length), agent: false }, manner);
-  const dir = mkdtempSync(join(tmpdir(), 'skep-29-'));
-  const path = join(dir, 's');
-  await new Promise<void>((resolve) => relay.listen(path, resolve));
-  return {
-    dockerHost: `unix://${path}`,
-    end() {
-      relay.closeAllConnections();
-      relay.close();
-      rmSync(dir, { recursive: true });
-    },
-  };
-}
-
-function split(url: string): readonly [number | null, string] {
-  const [, version, path = ''] = /^(?:\/v1\.(\d+))?(.*)$/.exec(url) ?? [];
-  return [version === undefined ? null : Number(version), path];
 }
 
 function swapOf(spec: Some): Some {

@@ -1,4 +1,7 @@
+import { mkdtempSync, rmSync } from 'node:fs';
 import http, { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Duplex, type Transform } from 'node:stream';
 import { createExecStream } from '../../../src/docker/exec-stream.ts';
 
@@ -7,7 +10,7 @@ export interface Manner {
   /** The path to ask the engine for, or an answer that the client gets without the engine. */
   ask(path: string): string | { readonly status: number; readonly message: string };
   /** Called after each successful call that had a JSON body. */
-  took(method: string, path: string, body: unknown, answer: unknown): void;
+  took(method: string, path: string, body: unknown, answer: unknown, userAgent: string): void;
   /** Changes a JSON answer before the client gets it. */
   say(path: string, answer: unknown): unknown;
   /** Changes answers that do not end by themselves; null: they stay as they are. */
@@ -19,8 +22,30 @@ export interface Manner {
 const isJson = ({ headers }: IncomingMessage): boolean =>
   headers['content-type']?.startsWith('application/json') === true;
 
+/** Serves a relay to the engine at `dockerHost` on a socket of its own. */
+export async function startRelay(dockerHost: string, manner: Manner) {
+  const relay = createRelay({ socketPath: dockerHost.slice('unix://'.length), agent: false }, manner);
+  const dir = mkdtempSync(join(tmpdir(), 'skep-relay-'));
+  const path = join(dir, 's');
+  await new Promise<void>((resolve) => relay.listen(path, resolve));
+  return {
+    dockerHost: `unix://${path}`,
+    end(): void {
+      relay.closeAllConnections();
+      relay.close();
+      rmSync(dir, { recursive: true });
+    },
+  };
+}
+
+/** A request's minor API version, if it has one, and the rest of its URL. */
+export function splitVersion(url: string): readonly [number | null, string] {
+  const [, version, path = ''] = /^(?:\/v1\.(\d+))?(.*)$/.exec(url) ?? [];
+  return [version === undefined ? null : Number(version), path];
+}
+
 /** A proxy between clients and the engine at `engine`. A connection that `docker system dial-stdio` opens in a container gets a relay of its own. */
-export function createRelay(engine: http.RequestOptions, manner: Manner): http.Server {
+function createRelay(engine: http.RequestOptions, manner: Manner): http.Server {
   const dials = new Set<string>();
   const server = http.createServer((request, response) => {
     relay(request, response).catch((error) => response.destroy(error));
@@ -62,7 +87,7 @@ export function createRelay(engine: http.RequestOptions, manner: Manner): http.S
     const text = await textOf(answer);
     const said: unknown = text.trim() === '' ? null : JSON.parse(text);
     if (status < 300) {
-      if (body !== null) manner.took(method, url, JSON.parse(body), said);
+      if (body) manner.took(method, url, JSON.parse(body), said, request.headers['user-agent'] ?? '');
       if (/\/exec$/.test(url) && body?.includes('dial-stdio')) dials.add((said as { Id: string }).Id);
     }
     response.writeHead(status, { ...headers, ...manner.headers });

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { startDocker29 } from './docker-29.ts';
+import { imitateDocker29 } from './docker-29.ts';
+import { type Manner, startRelay } from './engine-relay.ts';
 
 const run = promisify(execFile);
 const engineScript = fileURLToPath(new URL('../../env/engine', import.meta.url));
@@ -55,12 +56,12 @@ export interface RealEngine {
 
 /**
  * `docker29`: the engine and those in its nodes look like Docker 29 to skep, and keep images in containerd, as a new Docker 29 does. Those
- * of SKEP_TEST_DOCKER are what they are.
+ * of SKEP_TEST_DOCKER are what they are. `manner`: another proxy between skep and all of these engines.
  */
 export async function startEngine(
   name: string,
   args: readonly string[] = ['--images', IMAGES],
-  overrides: { readonly docker29?: boolean } = {},
+  overrides: { readonly docker29?: boolean; readonly manner?: Manner } = {},
 ): Promise<RealEngine> {
   const docker29 = overrides.docker29 === true && !process.env.SKEP_TEST_DOCKER;
   const store = docker29 ? ['--containerd-store'] : [];
@@ -74,7 +75,8 @@ export async function startEngine(
     const { stdout: out } = await run(engineScript, ['docker', name, ...command], { maxBuffer: 64 << 20 });
     return out.trim();
   };
-  const relay = docker29 ? await startDocker29(dockerHost) : null;
+  const manner = docker29 ? imitateDocker29() : overrides.manner;
+  const relay = manner && (await startRelay(dockerHost, manner));
   return {
     dockerHost: relay?.dockerHost ?? dockerHost,
     nodeConfig: docker29 ? { features: { 'containerd-snapshotter': true } } : {},
