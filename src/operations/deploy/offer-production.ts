@@ -77,6 +77,9 @@ async function askForFiles(request: DeployRequest, project: FoundProject, { oper
   return null;
 }
 
+const PASSWORD_CAVEAT =
+  ' Any database that it initializes keeps its first password, also under other files: see docs/guides/rotate-password.md.';
+
 function suggestionOf(
   { cluster, name, typedArguments = [cluster] }: DeployRequest,
   project: FoundProject,
@@ -84,8 +87,8 @@ function suggestionOf(
   unused: readonly string[],
   flags: readonly string[],
 ) {
-  const sentence = (...more: readonly string[]): string =>
-    `This run does not use ${unused.join(' and ')}. To deploy the project's production setup, run: ${SKEP.deployWith([...typedArguments, ...flags, ...more])}`;
+  const sentence = (caveat = '', ...more: readonly string[]): string =>
+    `This run does not use ${unused.join(' and ')}.${caveat} To deploy the project's production setup, run: ${SKEP.deployWith([...typedArguments, ...flags, ...more])}`;
   // Once this run has created its stack, files with another project name would create a second one.
   const isRenamed = name === undefined && projectNameOf(files, project.read) !== project.name;
   // Only the first run of a released stack sends a secret without being asked to.
@@ -95,7 +98,7 @@ function suggestionOf(
   return {
     afterRefusal: sentence(),
     afterPlan: (isReleased: boolean) =>
-      sentence(...(isRenamed ? ['--name', project.name] : []), ...(isReleased ? secrets : [])),
+      sentence(PASSWORD_CAVEAT, ...(isRenamed ? ['--name', project.name] : []), ...(isReleased ? secrets : [])),
   };
 }
 

@@ -106,6 +106,7 @@ describe('a first skep deploy --yes', () => {
     const { harness, output, type, files } = await aShop({ ...FILES, 'compose.prod.yaml': name + web() });
     await harness.run('deploy', ...TYPED);
     expect(files()).toEqual(['compose.yaml .env']);
+    expect(output()).toContain('keeps its first password');
     await runAdvice(output(), SKEP.deployWith([...OTHER, ...flags]), type);
     expect(files()).toEqual(['compose.prod.yaml .env.production']);
   });
