@@ -8,6 +8,7 @@ import type { DataPlane } from '../../src/model/network/data-plane.ts';
 import { noFindings } from '../../src/model/network.ts';
 import { affectsHealth, catalogRowOf } from '../../src/model/problems/catalog.ts';
 import { withoutDismissedAdvice } from '../../src/model/problems/collect.ts';
+import { checkExposure } from '../../src/operations/doctor/swarm/check-exposure.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { someNetworks } from '../support/network/networks.ts';
 import { aMember, aService, aSpec, aSwarm } from '../support/planner/builders.ts';
@@ -101,4 +102,24 @@ it.each([
   const networks = [network, { ...network, isEncrypted: true }, { ...network, isIngress: true }] as const;
   const findings = new Map(servers.map(({ id }) => [id, { ...noFindings('busy'), dataAddress }]));
   expect(swarmExposureOf({ ...swarm, servers, networks }, findings)?.unencryptedNetworks).toEqual(expected);
+});
+
+describe("skep doctor's check of the swarm ports", () => {
+  const member = aMember('s1', { address: '203.0.113.1' });
+  const inspection = {
+    swarm: aSwarm({ members: [member] }),
+    self: member.id,
+    managedBy: null,
+    networks: someNetworks(['m1'], []),
+    faults: [],
+    servers: [],
+  };
+
+  it('admits the declared servers that have not joined', () =>
+    expect(checkExposure(inspection, hostsAt('203.0.113'))[0]?.remediations?.[0]?.command).toContain('203.0.113.3'));
+
+  it('follows the mute of the notice', () =>
+    expect(
+      checkExposure(inspection, hostsAt('203.0.113', [{ reason: 'SpecWarning', subject: 'SwarmPortsOpen' }])),
+    ).toEqual([]));
 });

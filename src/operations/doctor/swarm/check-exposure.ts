@@ -8,8 +8,15 @@ import { formatList } from '../../../model/network/detect-faults.ts';
 import type { SwarmFinding } from './finding.ts';
 
 /** Also warns about a server whose rules could not be read. */
-export function checkExposure({ swarm: { members, init }, servers }: SwarmInspection): readonly SwarmFinding[] {
-  const addresses = members.flatMap(({ address }) => address ?? []);
+export function checkExposure(
+  { swarm: { members, init }, servers }: SwarmInspection,
+  cluster: ClusterSpec | null = null,
+): readonly SwarmFinding[] {
+  if (isExposureMuted('SwarmPortsOpen', undefined, cluster?.spec.alerts?.mute)) return [];
+  // Rules without a declared server would block its join.
+  const addresses = [
+    ...new Set([...members, ...(cluster?.spec.hosts?.machines ?? [])].flatMap(({ address }) => address ?? [])),
+  ];
   const port = init.dataPathPort || 4789;
   const exposed = members.flatMap(({ id, hostname, address }) => {
     const { addresses: own = [], network } = servers.find(({ node }) => node === id) ?? {};

@@ -24,7 +24,7 @@ export function checkSwarm(
   const findings = [
     ...checkSwarmNetwork(inspection),
     // On machines that skep creates, the provider controls the firewall.
-    ...(spec === null || spec.spec.hosts ? checkExposure(inspection) : []),
+    ...(spec === null || spec.spec.hosts ? checkExposure(inspection, spec) : []),
     ...checkMembers(inspection.swarm).map((finding) =>
       spec || (inspection.managedBy && finding.check === 'quorum') ? { ...finding, remediations: [] } : finding,
     ),
