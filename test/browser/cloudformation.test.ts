@@ -222,7 +222,8 @@ it("one click from a cluster's page shows why a change of its instance type was 
   expect(await page.locator('#parameter-InstanceType td').allTextContents()).toEqual(['t3.large', 't3.medium']);
   await check(page, pool);
 
-  // The controller's cookie does reach other ports, so their forms are refused even with the right key.
+  // The cookie of the token form does reach other ports, so their forms are refused even with the right key.
+  await page.request.post(`${url}token`, { form: { token } });
   await visit(page, `${url}clusters/prod/do/pause`);
   const fields = await page.locator('form.ask').innerHTML();
   const neighbor = await startNeighbor(`<form method="post" action="${page.url()}" novalidate>${fields}</form>`);
