@@ -51,6 +51,8 @@ function createRelay(engine: http.RequestOptions, manner: Manner): http.Server {
     relay(request, response).catch((error) => response.destroy(error));
   });
   server.on('upgrade', (request, socket, head) => {
+    // The server removes its own error handler from an upgraded socket.
+    socket.on('error', () => socket.destroy());
     hijack(request, socket, head).catch((error) => socket.destroy(error));
   });
   return server;
@@ -109,7 +111,11 @@ function createRelay(engine: http.RequestOptions, manner: Manner): http.Server {
       asked.on('response', (one) => resolve([one, null])).on('error', reject);
       asked.end(body);
     });
-    if (!through) return void socket.end(refusal(answer.statusCode ?? 502, JSON.parse(await textOf(answer)).message));
+    if (!through) {
+      // Docker refuses an exec in JSON, but an attach in plain text.
+      const text = await textOf(answer);
+      return void socket.end(refusal(answer.statusCode ?? 502, isJson(answer) ? JSON.parse(text).message : text));
+    }
     const type = answer.headers['content-type'] ?? 'application/vnd.docker.raw-stream';
     socket.write(`HTTP/1.1 101 UPGRADED\r\ncontent-type: ${type}\r\nconnection: Upgrade\r\nupgrade: tcp\r\n\r\n`);
     socket.on('error', () => through.destroy()).on('close', () => through.destroy());
