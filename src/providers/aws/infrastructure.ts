@@ -346,7 +346,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
     stopMachine: async (_, machine, setsAside) =>
       refused(
         setsAside
-          ? `the node's certificate expired, and skep cannot access the disk of ${machine}: for the commands to run there, see "After a long pause" in docs/guides/recovery.md`
+          ? `the node's certificate expired, and skep cannot access the disk of ${machine}: for the commands to run there, see docs/guides/recovery.md#recover-from-expired-certificates`
           : `${machine}: instances in an Auto Scaling group are replaced, not stopped`,
       ),
     readSwarmState: async () => refused(NO_DISK),
