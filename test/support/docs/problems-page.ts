@@ -1,10 +1,10 @@
 import { type AlertPolicy, CATALOG_SECTIONS, type CatalogRow } from '../../../src/model/problems/catalog.ts';
 
 const NOTIFIED: Record<AlertPolicy, string> = {
-  immediate: 'At once',
-  urgent: 'Within 30 s',
-  delayed: 'Yes',
-  never: 'No',
+  immediate: 'notified at once',
+  urgent: 'notified within 30 s',
+  delayed: 'notified',
+  never: 'not notified',
 };
 
 const DETAILS: Record<keyof typeof CATALOG_SECTIONS, string> = {
@@ -17,20 +17,40 @@ const DETAILS: Record<keyof typeof CATALOG_SECTIONS, string> = {
   Notices: 'See [notices](status.md#notices).',
 };
 
+/** The linked page explains each reason of these sections. */
+const EXPLAINED_ELSEWHERE = ['Holds', 'Network faults', 'Host conditions'];
+
+const HEADINGS: Record<CatalogRow['severity'], string> = {
+  error: 'Errors',
+  warning: 'Warnings',
+  progress: 'Progress',
+  advice: 'Advice',
+};
+
+/** One block for each combination of severity and alert policy, the most urgent first. */
+function groupsOf(rows: Readonly<Record<string, CatalogRow>>, omitsMeanings: boolean): readonly string[] {
+  return Object.entries(HEADINGS).flatMap(([severity, heading]) =>
+    Object.entries(NOTIFIED).flatMap(([alert, notified]) => {
+      const group = Object.entries(rows).filter(([, row]) => row.severity === severity && row.alert === alert);
+      if (group.length === 0) return [];
+      const label = `**${heading}, ${notified}:**`;
+      if (omitsMeanings) return `${label} ${group.map(([reason]) => `\`${reason}\``).join(', ')}`;
+      return `${label}\n\n${group.map(([reason, { title }]) => `- \`${reason}\`: ${title}`).join('\n')}`;
+    }),
+  );
+}
+
 /** docs/reference/problems.md */
 export function problemsPage(): string {
   const sections = Object.entries(CATALOG_SECTIONS).map(([section, rows]) => {
-    const lines = Object.entries<CatalogRow>(rows).map(
-      ([reason, { severity, alert, title }]) => `| \`${reason}\` | ${severity} | ${NOTIFIED[alert]} | ${title} |`,
-    );
     const details = DETAILS[section as keyof typeof DETAILS];
-    return `## ${section}\n\n${details}\n\n| Reason | Severity | Notified | Meaning |\n|---|---|---|---|\n${lines.join('\n')}`;
+    return [`## ${section}`, details, ...groupsOf(rows, EXPLAINED_ELSEWHERE.includes(section))].join('\n\n');
   });
   return `# Problems
 
 Written by \`npm run docs\`; do not edit.
 
-This page lists every reason that skep reports, with its severity and whether it is [notified](notifications.md). Yes means after the alert delay.
+This page lists every reason that skep reports, with its severity and whether it is [notified](notifications.md). Unless a time is given, that happens after the alert delay.
 
 | Severity | Meaning |
 |---|---|
