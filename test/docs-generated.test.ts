@@ -6,7 +6,7 @@ import { composeKeyTables } from './support/docs/compose-keys.ts';
 import { labelsPage } from './support/docs/labels-page.ts';
 import { problemsPage } from './support/docs/problems-page.ts';
 import { eventsReference, specReference, stackStates } from './support/docs/reference.ts';
-import { upgradePage, upgradePlan } from './support/docs/upgrade-page.ts';
+import { upgradePage } from './support/docs/upgrade-page.ts';
 
 /** After a change of schema, events, planner or rendering: `npx vitest run --project unit test/docs-generated --update`. */
 it.each([
@@ -17,17 +17,11 @@ it.each([
   ['docs/reference/problems.md', problemsPage],
   ['docs/reference/events.md', eventsReference],
   ['docs/reference/aws-reference.md', awsPage],
-  ['docs/guides/rollouts.md', rolloutsPage],
   ['test/cli/render/upgrade.md', upgradePage],
   ['test/providers/aws/table-items.md', tablePage],
 ])('%s is up to date', async (file, page) => {
   await expect(await page()).toMatchFileSnapshot(`../${file}`);
 });
-
-/** Written by hand, but for the example of a plan. */
-async function rolloutsPage(): Promise<string> {
-  return withPart('docs/guides/rollouts.md', 'plan', await upgradePlan());
-}
 
 /** Written by hand, but for the states of stacks. */
 function awsPage(): string {

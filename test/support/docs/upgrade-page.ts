@@ -35,20 +35,6 @@ export async function upgradePage(): Promise<string> {
   return `${[INTRODUCTION, '## What `skep plan` shows', ...plans.flat(), ...moments.flat()].join('\n\n')}\n`;
 }
 
-/** The batches that the page shows: up to the first drain. */
-const SHOWN = 6;
-
-/** The beginning and the end of that plan, for docs/guides/rollouts.md. */
-export async function upgradePlan(): Promise<string> {
-  vi.stubEnv('TZ', 'UTC');
-  const { planned } = await upgrade();
-  vi.unstubAllEnvs();
-  const lines = planText([planned], 120, noPaint);
-  const cut = lines.findIndex((line) => line.startsWith(`${SHOWN + 1}. `.padStart(5)));
-  const end = lines.findIndex((line) => line.includes(' in total, '));
-  return fenced([...lines.slice(0, cut), '     …', lines[end] ?? '']);
-}
-
 const INTRODUCTION = `# An upgrade, as it is shown
 
 Three managers and two workers get another engine configuration, which replaces every machine. The cluster is simulated. A
