@@ -107,6 +107,15 @@ describe('a dead worker whose entry is exchanged', () => {
   });
 });
 
+describe('a worker that is reinstalled under its name', () => {
+  it('does not start a service that is neither pinned nor backed up', async () => {
+    const reinstall = { kind: 'reinstall', roll: 0.3, role: 'any', ms: 60_000 } as const;
+    const result = await run(specOf('s1', 's2', constrainedTo('node.role==worker')), { 90: reinstall });
+    expect(result).toMatchObject({ databaseOn: [], holds: ['DataMissing: start shop_db'] });
+    expect(result.status?.nodes).toMatchObject([{ state: 'leader' }, { state: 'ready' }]);
+  });
+});
+
 describe('a server whose join is blocked', () => {
   it('is reported with the port', async () => {
     const fault = { on: 'swarm.join', how: 'unreachable', calls: 8, ms: 60_000 } as const;

@@ -5,10 +5,11 @@ import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { copiesUsedBy } from '../../../model/data/volumes.ts';
+import { copiesUsedBy, isBind } from '../../../model/data/volumes.ts';
 import { clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
@@ -67,7 +68,7 @@ export function planMissingData(situation: Situation): MissingDataPlan {
  * An empty plan means that there is nothing to do. `advanceData` records the `disk` of the result.
  */
 export function planDisk(service: ServiceView, situation: LiveSituation): ServicePlan {
-  const disk = dataDiskOf(service, situation.copies) ?? diskOnLostServer(service, situation);
+  const disk = dataDiskOf(service, situation.copies) ?? diskOnReplacedServer(service, situation);
   if (!disk || newDataNodeOf(service, situation) !== null) return {};
   if (!disk.missing && !isProtected(service, disk, situation)) return {};
   const isWaiting = isAwaitingRestore(service);
@@ -122,12 +123,19 @@ export function planDisk(service: ServiceView, situation: LiveSituation): Servic
   };
 }
 
-const isOnLostServer = (node: string | undefined, { nodes, swarm }: LiveSituation): boolean =>
-  nodes.some(({ machine }) => machine.id === node && isLostServer(machine, swarm));
+/** Whether a new server takes the place of the disk's: that one is lost, or a server with its name may lack the disk. */
+function isOnReplacedServer(disk: DataDisk, { nodes, swarm }: LiveSituation): boolean {
+  const node = nodes.find(({ machine }) => machine.id === disk.node);
+  if (!node) return false;
+  return node.machine.engine === null ? isLostServer(node.machine, swarm) : hasDisk(node, disk) !== true;
+}
 
 /** The disk of a service that is neither pinned nor backed up. It matters once a new server replaces the one that has it. */
-function diskOnLostServer(service: ServiceView, situation: LiveSituation): DataDisk | undefined {
-  const copies = copiesUsedBy(service, situation.copies).filter(({ disk }) => isOnLostServer(disk?.node, situation));
+function diskOnReplacedServer(service: ServiceView, situation: LiveSituation): DataDisk | undefined {
+  if (!usesExistingMachines(situation.desired.spec.spec.provider)) return undefined;
+  const copies = copiesUsedBy(service, situation.copies).filter(
+    ({ disk, source }) => disk && isOnReplacedServer({ ...disk, volumes: isBind(source) ? [] : [source] }, situation),
+  );
   return dataDiskOf(
     service,
     copies.map((copy) => ({ ...copy, isPinned: true })),
@@ -148,7 +156,7 @@ function isProtected(service: ServiceView, disk: DataDisk, situation: LiveSituat
   if (desired.spec.spec.backups?.restoreBeforeStart === false) return false;
   if (swarm.members.some(({ id, labels }) => id === disk.nodeId && isDiscarded(labels))) return false;
   const isPinned = isAwaitingRestore(service) || pinOf(service) !== null;
-  if (isPinned || isOnLostServer(disk.node, situation)) return true;
+  if (isPinned || isOnReplacedServer(disk, situation)) return true;
   return isBackedUp(service, situation) && (service.replicas ?? 0) <= 1;
 }
 
