@@ -3,6 +3,7 @@ import { ok } from '../../src/base/result.ts';
 import { ON_SERVER, REMEDIATION_COMMANDS } from '../../src/model/commands.ts';
 import { expand } from '../../src/model/desired.ts';
 import type { MachineId } from '../../src/model/ids.ts';
+import { checkMembers } from '../../src/operations/doctor/swarm/check-members.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import type { NewService } from '../../src/providers/simulated/actions.ts';
 import { createSimulatedHosts } from '../../src/providers/simulated/hosts/provider.ts';
@@ -10,7 +11,14 @@ import { createHostActs } from '../simulation/search/operators/host-acts.ts';
 import { typeDocker, typeOnNode } from '../support/engine/simulated-docker.ts';
 import { aHostsSpec } from '../support/hosts/hosts-world.ts';
 import { SOURCE, START } from '../support/planner/builders.ts';
-import { aCluster, namesOf, one, reconcileFor, type SimulatedController } from '../support/planner/healing.ts';
+import {
+  aCluster,
+  expectConverged,
+  namesOf,
+  one,
+  reconcileFor,
+  type SimulatedController,
+} from '../support/planner/healing.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
@@ -193,15 +201,33 @@ it('a node whose agent does not report local data is queried directly', async ()
 });
 
 describe('manager remediation', () => {
-  it('unblocks membership changes when a required manager is promoted again', async () => {
-    const sim = await aCluster({ managers: 3 });
+  it('is not needed for a demoted manager whose vote is required', async () => {
+    const sim = await aCluster({ managers: 3, workers: {} });
     const [first, second] = (await sim.world()).swarm?.members.filter(({ manager }) => !manager?.leader) ?? [];
     await sim.acts.cutOff(sim.cluster, second?.hostname as MachineId);
     // The others notice it after a second, and until then Docker lets another one go.
     await sim.clock.step(950);
     await typeDocker(sim, REMEDIATION_COMMANDS.demote(sim.cluster, first?.hostname ?? ''));
     await reconcileFor(sim, MINUTE);
-    await applyRemediation(sim, REMEDIATION_COMMANDS.promote(sim.cluster, first?.hostname ?? ''));
+    expect(sim.status().status.holds).toMatchObject([{ reason: 'MembershipUnsettled' }]);
+    expect(told(sim)).not.toContain('node promote');
+    await reconcileFor(sim, 10 * MINUTE);
+    await expectConverged(sim, 3, 0);
+    expect(await namesOf(sim)).toContain(first?.hostname);
+  });
+
+  it('gives a swarm without a controller its third manager', async () => {
+    const sim = await aCluster({ managers: 1, workers: { web: 2 } });
+    const [second = '', third = ''] = await namesOf(sim, 'web');
+    async function quorumFinding() {
+      await sim.clock.step(5_000);
+      const { swarm } = await sim.world();
+      return swarm && checkMembers(swarm).find(({ check }) => check === 'quorum');
+    }
+    await typeDocker(sim, REMEDIATION_COMMANDS.promote(sim.cluster, second));
+    const advice = (await quorumFinding())?.remediations?.[0]?.command?.replace('NAME', sim.cluster) ?? '';
+    await runAdvice(advice, REMEDIATION_COMMANDS.promote(sim.cluster, third), (line) => typeDocker(sim, line));
+    expect(await quorumFinding()).toMatchObject({ level: 'ok' });
   });
 
   it('unblocks membership changes when an unmanaged manager is demoted', async () => {

@@ -70,6 +70,8 @@ function roleChangeViolation(snapshot: ClusterSnapshot, node: string, to: string
   const declared = snapshot.record?.spec.spec.managers.count ?? 0;
   const { promote = [], replace, demote = [] } = ROWS[row] ?? {};
   if (to === 'manager') {
+    // Canceling a demotion adds no member to Raft.
+    if (peers.some((m) => m.id === node) && ROWS_ALLOWING_DEAD_REMOVAL.includes(row)) return null;
     return promote.includes(declared) || replace === declared
       ? null
       : `${name} promoted at ${row}, ${declared} declared`;
@@ -91,7 +93,9 @@ function isAbsent(snapshot: ClusterSnapshot, id: string): boolean {
 /** S2: two membership changes overlap, a manager is terminated before it leaves Raft, or a Raft peer is orphaned. */
 export const S2: Invariant = (trace) => [
   ...membershipChanges(trace).flatMap((change) => {
-    const moved = rolesChangedBy(change).map(({ node }) => node);
+    const isPeer = (id: string) => change.before?.swarms.some(({ peers }) => peers.some(({ node }) => node === id));
+    // Canceling a demotion starts no change.
+    const moved = rolesChangedBy(change).flatMap(({ node, to }) => (to === 'manager' && isPeer(node) ? [] : node));
     const inFlight = snapshotsOf(change).map(({ swarm }) =>
       (swarm?.members ?? []).filter((m) => (m.role === 'manager') !== (m.manager !== null) && !moved.includes(m.id)),
     );

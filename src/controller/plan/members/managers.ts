@@ -57,12 +57,19 @@ function planDeadManagers(situation: LiveSituation, toReplace: readonly LeavingN
         : [labelHold(situation.record.cluster, `remove ${m.hostname} from the Raft cluster`, m.hostname, holdLabel)];
     });
   const isStuckInRaft = (m: Member): boolean => !canLeave(m, raft);
-  holds.push(
-    ...raft.demoting.filter(isStuckInRaft).map((member) => cannotLeaveRaftHold(situation.record.cluster, member)),
-  );
+  const nextToDemote = dead.find((m) => m.role === 'manager' && isUnreachable(m));
+  const stuck = raft.demoting.filter(isStuckInRaft);
+  const needed = stuck.find((m) => m.manager?.reachability === 'reachable');
+  if (nextToDemote && needed) {
+    const label = holdLabelOf(needed);
+    if (label === null) return { steps: [cancelDemotion(needed, nextToDemote)], holds, waits: [] };
+    holds.push(
+      labelHold(situation.record.cluster, `cancel the demotion of ${needed.hostname}`, needed.hostname, label),
+    );
+  }
+  holds.push(...stuck.map(cannotLeaveRaftHold));
   const roleOnlyManager = removable.find(isRoleOnlyManager);
   if (roleOnlyManager) return { steps: [removeRoleOnlyManager(roleOnlyManager)], holds, waits: [] };
-  const nextToDemote = dead.find((m) => m.role === 'manager' && isUnreachable(m));
   const waits = raft.demoting
     .filter((m) => !isStuckInRaft(m))
     .map(({ hostname }) => ({ what: `${hostname} is leaving the Raft cluster`, recheckMs: RAFT_RECHECK_MS }));
@@ -121,11 +128,23 @@ export const removeRoleOnlyManager = ({ id, hostname }: Member): Step => ({
   why: 'the node is down, and a manager by role only: it is not a Raft member',
 });
 
-const cannotLeaveRaftHold = (cluster: string, { hostname }: Member): Hold => ({
+/**
+ * The demoted manager cannot leave Raft while the dead one is a member, and would follow it out at once. It is still a
+ * member itself, so restoring its role changes no quorum.
+ */
+const cancelDemotion = ({ id, version, hostname }: Member, dead: Member): Step => ({
+  kind: 'promote',
+  node: id,
+  version,
+  hostname,
+  why: `its demotion cannot finish, because ${dead.hostname} has failed and the quorum needs its vote`,
+});
+
+const cannotLeaveRaftHold = ({ hostname }: Member): Hold => ({
   reason: 'MembershipUnsettled',
   what: 'every change to the managers',
   why: `${hostname} is demoted but cannot leave Raft: the other reachable managers would not form a quorum`,
-  ...clearedBy(commandStep('other managers are reachable again, or ', REMEDIATION_COMMANDS.promote(cluster, hostname))),
+  ...clearedBy('bring the unreachable managers back. If skep replaces one instead, it first cancels this demotion'),
 });
 
 const unmanagedManagerHold = (cluster: string, member: Member): Hold => ({

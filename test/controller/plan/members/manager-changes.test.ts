@@ -64,15 +64,17 @@ describe('a dead manager', () => {
     ]);
   });
 
-  it('stays in Raft when a needed manager was demoted manually, and that manager is reported with a remedy', () => {
+  it('stays in Raft until the demotion of a needed manager is canceled', () => {
     const needed = withMember(withMember(without(three, M3), M3, DOWN), M2, { role: 'worker' });
-    const { holds, waits } = planned(needed);
-    expect(holds).toMatchObject([
-      {
-        reason: 'MembershipUnsettled',
-        release: `other managers are reachable again, or skep docker demo -- node promote ${M2}`,
-      },
-    ]);
+    expect(planned(needed).batch).toMatchObject([{ kind: 'grow-pool' }, { kind: 'promote', hostname: M2 }]);
+    expect(kinds(planned(withMember(needed, M2, { labels: { 'skep.hold': 'me' } })))).not.toContain('promote');
+  });
+
+  it('cancels no demotion while it may still return', () => {
+    const plan = planned(withMember(withMember(three, M3, DOWN), M2, { role: 'worker' }));
+    const { holds, waits } = plan;
+    expect(kinds(plan)).not.toContain('promote');
+    expect(holds).toMatchObject([{ reason: 'MembershipUnsettled' }]);
     expect(waits.map(({ what }) => what)).not.toContain(`${M2} is leaving the Raft cluster`);
     expect(planned(withMember(three, M2, { role: 'worker' })).holds).toEqual([]);
   });
