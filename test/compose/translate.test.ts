@@ -29,6 +29,12 @@ describe('the translation of a Compose project', () => {
     expect([warnings, file]).toMatchObject([[], { networks: { default: network } }]);
   });
 
+  it('warns that a network without the overlay driver is not encrypted, and leaves it unchanged', () => {
+    const { file, warnings } = serviceWith({}, { networks: { default: { driver_opts: { encrypted: '' } } } });
+    expect(JSON.stringify(warnings)).toMatch(/not encrypted.*driver: overlay/);
+    expect(file).toEqual(serviceWith({}).file);
+  });
+
   it.each([
     [{ environment: { A: '{{.x}}', B: null, C: '' } }, { environment: { A: '{{"{{"}}.x}}', C: '' } }],
     [{ entrypoint: [], command: 'a' }, { entrypoint: [''] }],

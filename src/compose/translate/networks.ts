@@ -96,7 +96,13 @@ function declareNetwork(key: string, translation: Translation): void {
   for (const config of ipam?.config ?? [])
     applyRules(NESTED_KEYS["A network's `ipam.config`"], config, subject, 'ipam.config.');
   if (network.enable_ipv4 === false) subject.refuse('enable_ipv4', 'an overlay network needs IPv4: remove enable_ipv4');
-  if (isBridge(driver) && Object.keys(options).length > 0)
+  // Applying the option would change the network of a running stack, which Docker cannot do.
+  if (isBridge(driver) && Object.hasOwn(options, 'encrypted'))
+    subject.warn(
+      'driver_opts',
+      'the network is not encrypted, because its options need driver: overlay. Add that, and give an existing network a new name',
+    );
+  else if (isBridge(driver) && Object.keys(options).length > 0)
     subject.warn('driver_opts', 'the options of a bridge are ignored, because the network becomes an overlay');
   const subnets = (ipam?.config ?? []).flatMap(({ subnet }) => (subnet ? { subnet } : []));
   // An overlay network cannot be created with an IPv6 subnet unless IPv6 is enabled, which a stack cannot do.
