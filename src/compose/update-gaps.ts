@@ -5,7 +5,7 @@ import { type FailedRelease, failedReleaseOf, isExposedIn, type LiveStack } from
 import { localSourcesIn, storageFactsOf } from './service-data.ts';
 import { dependenciesOf } from './service-needs.ts';
 import type { ComposeService, StackFile } from './stack-file.ts';
-import { answersRequests, gapOf, isDeclaredDatabase, isJob } from './translate/update-order.ts';
+import { gapOf, isDeclaredDatabase, isJob, receivesRequests } from './translate/update-order.ts';
 
 /** Docker's default `stop_grace_period`. A shorter one cuts off long requests and queries. */
 const DEFAULT_GRACE_PERIOD = '10s';
@@ -75,7 +75,13 @@ export function describeReleases(
       early.outcome === 'Keep' && !live?.down.includes(key)
         ? '; if that fails to start, the old task keeps serving'
         : '';
-    const gap = isExposed || answersRequests(key, file, stack) ? [`${describeGap(key, file, stack)}${kept}`] : [];
+    // Workers have replicas too, so replicas alone are no reason to warn of failed requests.
+    const { replicas = 1, labels = {} } = (service.deploy ?? {}) as Deploy;
+    const isReplicatedServer = replicas > 1 && (gapOf(key, file, stack) === null || portOf([], labels) !== null);
+    const gap =
+      isExposed || isReplicatedServer || receivesRequests(key, file, stack)
+        ? [`${describeGap(key, file, stack)}${kept}`]
+        : [];
     const isWarning = late.outcome !== 'Restart' || (gap.length > 0 && gapOf(key, file, stack) !== null);
     const isAdded = previous !== undefined && previous.services[key] === undefined;
     const scope =

@@ -83,11 +83,15 @@ function vetoOf(service: ComposeService, file: StackFile): string | null {
 }
 
 /** Workers, schedulers and bots usually have no route, no HTTP check and one replica, and must not run twice. */
-export function answersRequests(key: string, { services }: StackFile, { routes = [] }: Routes): boolean {
+const answersRequests = (key: string, file: StackFile, stack: Routes): boolean =>
+  hasReplicas(file.services[key] ?? {}) || receivesRequests(key, file, stack);
+
+/** Whether a route or a published port leads to the service, directly or through a service that depends on it. */
+export function receivesRequests(key: string, { services }: StackFile, { routes = [] }: Routes): boolean {
   const service = services[key] ?? {};
   const isRouted = (name: string): boolean => routes.some((route) => route.service === name);
   const isExposed = (name: string): boolean => isRouted(name) || (services[name]?.ports ?? []).length > 0;
-  if (isRouted(key) || hasReplicas(service)) return true;
+  if (isRouted(key)) return true;
   const isReached = Object.entries(services).some(
     ([name, other]) => isExposed(name) && (name === key || dependenciesOf(other).includes(key)),
   );

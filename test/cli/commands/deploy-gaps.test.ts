@@ -59,3 +59,10 @@ it('the plan promises no previous version for the first release of an added serv
   await edit({ web, worker: { image: 'worker:1' } });
   expect(await run('--yes')).toMatch(/worker: after this first release, .*the previous version restarts/);
 });
+
+it('the plan warns of no downtime for a worker with several replicas', async () => {
+  const deploy = { replicas: 3 };
+  const web = { image: 'web:1', ports: ['8000:80'], deploy };
+  const output = await (await aBuiltProject({ web, worker: { image: 'worker:1', deploy } })).run('--yes');
+  expect(output.match(/\S.*: downtime in each release/g)).toEqual(['web: downtime in each release']);
+});
