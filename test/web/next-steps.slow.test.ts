@@ -112,6 +112,13 @@ describe("the loss of a database's node", () => {
     for (const part of [commit, 'Roll back', 'placement constraint']) expect(top).not.toContain(part);
     expect(copiedIn(uncollapsed(top))).toContain(`skep restore demo --lost-node ${node}`);
     expect(eventsOf(cluster.sim, 'SKP216')).toEqual([node]);
+    const explained = explainText(cluster.sim.status(), { now: 0, alive: true }, 1_000, (_, text) => text);
+    const items = explained.filter((line) => line.startsWith('  * '));
+    expect(
+      items.filter((item) => item.includes(`is on ${node}`)),
+      explained.join('\n'),
+    ).toHaveLength(1);
+    expect(items.filter((item) => item.includes('--lost-node'))).toHaveLength(1);
   });
 });
 

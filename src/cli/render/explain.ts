@@ -80,7 +80,7 @@ function headlineLines({ metadata, status }: StatusFile, { alive }: ExplainFacts
 function problemLines({ status }: StatusFile): string[] {
   const { managers } = status;
   // Holds have their own section, and the headline has the phase.
-  const problems = problemsOf(status).filter(
+  const problems = withoutRepeatedDataLoss(problemsOf(status)).filter(
     ({ source, severity }) => severity !== 'advice' && source !== 'hold' && source !== 'cluster',
   );
   const unknown = status.nodes.filter(
@@ -102,6 +102,15 @@ function problemLines({ status }: StatusFile): string[] {
     ...status.strangers.map(({ what, why }) => `unmanaged resource, ignored: ${what} (${why})`),
     ...(status.lastProblem && describeLostQuorum(status) === null ? [`last error: ${status.lastProblem}`] : []),
   ];
+}
+
+/** A service that awaits the node with its data has one problem, which a notice and the state of its stack only repeat. */
+function withoutRepeatedDataLoss(problems: readonly ClusterProblem[]): readonly ClusterProblem[] {
+  const awaitingData = problems.filter(({ awaitsDataNode }) => awaitsDataNode);
+  const repeats = ({ reason, subject, explainedBy }: ClusterProblem, original: ClusterProblem): boolean =>
+    (reason === 'DataNodeLost' && subject?.name === original.subject?.name) ||
+    (reason === 'StackDegraded' && explainedBy === original.id);
+  return problems.filter((problem) => !awaitingData.some((original) => repeats(problem, original)));
 }
 
 /** The steps of a held stack have their own section, which marks those that can lose data. */
@@ -139,6 +148,9 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
       : [`correct the file${status.observedSpecHash ? '; until then the last valid version stays in effect' : ''}`];
   const problems = problemsOf(status);
   const awaitingData = problems.filter(({ awaitsDataNode }) => awaitsDataNode);
+  const dataSteps = awaitingData.flatMap(({ nextSteps = [] }) => nextSteps);
+  const isNew = ({ command, text }: NextStep): boolean =>
+    !dataSteps.some((step) => (command === undefined ? step.text === text : step.command === command));
   const remediations = [
     ...new Set([
       ...specFixes,
@@ -151,7 +163,9 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
           : [],
       ),
       ...(status.stacks ?? []).flatMap((stack) =>
-        stack.nextSteps ? stepLines(stack.nextSteps, `stack ${stack.name}: `) : legacyStackAdvice(name, stack, status),
+        stack.nextSteps
+          ? stepLines(stack.nextSteps.filter(isNew), `stack ${stack.name}: `)
+          : legacyStackAdvice(name, stack, status),
       ),
       ...[...(status.backups ?? []), ...(status.jobs ?? [])].flatMap(({ nextSteps = [] }) => stepLines(nextSteps)),
       ...problems.flatMap(({ source, subject, nextSteps = [] }) =>
