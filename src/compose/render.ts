@@ -1,7 +1,6 @@
 import { type Stats, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
-import { isOutsideLink, outsideLinkWarning } from '../base/outside-link.ts';
 import { fail, ok } from '../base/result.ts';
 import { isNoClient, NO_CLIENT, type RunProgram } from '../base/run-program.ts';
 import { decodeText, isText } from '../base/text-file.ts';
@@ -18,6 +17,7 @@ import { readEnvFile } from './env-file.ts';
 import { stampFrom, stampOf, trackVersions } from './file-versions.ts';
 import { labelWarnings } from './label-warnings.ts';
 import { dockerWarningsIn, ecrWarnings, ignoredOptionWarnings } from './notices.ts';
+import { withOutsideLinks } from './outside-links.ts';
 import { diskEntries, type ReadEntry } from './project/entries.ts';
 import { dependencyErrors } from './refusals/dependency-rules.ts';
 import { describeStackFileErrors, validateStack } from './refusals/refusals.ts';
@@ -151,7 +151,6 @@ export function createRenderer(
       return fail(redactVariableValues(describeStackFileErrors(allErrors, files), values, names));
     }
     const notices = [
-      ...[...stamps.keys()].flatMap((path) => (isOutsideLink(root, path) ? outsideLinkWarning(root, path) : [])),
       ...warnings,
       ...config.value.notices,
       ...ignoredOptionWarnings(file),
@@ -201,12 +200,15 @@ export function createRenderer(
       const isTransientFailure = cached?.result.ok === false && TRANSIENT_ERRORS.includes(cached.result.problem);
       if (cached?.cacheKey === cacheKey && !isTransientFailure && (await cached.isUnchanged())) return checked(cached);
       const stamps = new Map<string, string>();
+      const directory = dirname(specPath);
       const rendering = isReleased(stack)
-        ? renderReleased(stack, dirname(specPath), stamps, signal, releaseFile)
-        : renderUncached(stack, dirname(specPath), stamps, signal);
+        ? renderReleased(stack, directory, stamps, signal, releaseFile)
+        : renderUncached(stack, directory, stamps, signal).then((rendered) =>
+            withOutsideLinks(rendered, stack, { root: rootOf(directory), directory, paths: [...stamps.keys()] }),
+          );
       const result = await rendering.catch((error) => fail(describeStackError(error)));
       if (signal.aborted) return fail('skep is shutting down');
-      const root = isReleased(stack) && releaseFile ? dirname(releaseFile) : rootOf(dirname(specPath));
+      const root = isReleased(stack) && releaseFile ? dirname(releaseFile) : rootOf(directory);
       // The cause of a failure may be outside the files, such as a missing key, so sending them again retries it.
       const isUnchanged = await trackVersions(stamps, result.ok ? root : null);
       cache.set(key, { cacheKey, stamps, result, isUnchanged });

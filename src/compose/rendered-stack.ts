@@ -12,6 +12,8 @@ export interface RenderedStack {
   readonly notices: readonly string[];
   /** Advice on avoiding failed requests during updates, one line each. Undefined if not checked. */
   readonly updateGaps?: readonly string[];
+  /** The services whose image comes from a link that leaves the checkout. Omitted without such a link. */
+  readonly linkedServices?: readonly string[];
   /** The variables used for interpolation. */
   readonly values: Readonly<Record<string, string>>;
   /** The content of the configs and secrets whose `file` is not on disk. */

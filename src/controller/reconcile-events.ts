@@ -2,6 +2,7 @@ import type { EventData, EventSink } from '../base/events.ts';
 import type { Authorship } from '../model/authorship.ts';
 import { describeDuration } from '../model/cluster-spec/duration.ts';
 import { describeSourceCommit, withImageLabels } from '../model/image-names.ts';
+import { imageHiderOf } from '../model/linked-images.ts';
 import type { Observed } from '../model/observed.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { StackState } from '../model/stack.ts';
@@ -22,6 +23,8 @@ interface ReconcileSummary {
   readonly results: readonly StepResult[];
   /** The author of the spec that this reconciliation accepted. */
   readonly author?: Authorship | null | undefined;
+  /** The images that no event may name. */
+  readonly linkedImages?: readonly string[];
 }
 
 /** Emits the events of a reconciliation: step results, state changes, and new or cleared holds. */
@@ -29,12 +32,16 @@ export function emitReconcileEvents(
   events: EventSink,
   before: StatusFile | null,
   after: StatusFile,
-  { results, author }: ReconcileSummary,
+  { results, author, linkedImages = [] }: ReconcileSummary,
 ): void {
   const labels = { ...before?.status.imageLabels, ...after.status.imageLabels };
+  const hide = imageHiderOf(linkedImages);
   const sink: EventSink = {
     emit: (code, data) =>
-      events.emit(code, typeof data?.what === 'string' ? { ...data, what: withImageLabels(data.what, labels) } : data),
+      events.emit(
+        code,
+        typeof data?.what === 'string' ? { ...data, what: hide(withImageLabels(data.what, labels)) } : data,
+      ),
   };
   for (const { step, result, durationMs } of results) {
     const description = `${describeStep(step)} (${step.why})`;

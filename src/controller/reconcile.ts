@@ -22,6 +22,7 @@ import type { Reconciliation } from './reconcile-context.ts';
 import { emitReconcileEvents } from './reconcile-events.ts';
 import { syncSites } from './sites/observe-sites.ts';
 import { stackAuthorsOf } from './stack-authors.ts';
+import { linkedImagesOf } from './status/linked-images.ts';
 import { statusWhileObserving } from './status/slow-observation.ts';
 import { makeStatus } from './status/status.ts';
 import type { StatusInput } from './status/status-input.ts';
@@ -180,7 +181,8 @@ async function reportStatus(
   if (isUntracked) return null;
   const writeError = await statuses.publish(status);
   context.httpChecks?.refresh(observed.cluster, status.status);
-  emitReconcileEvents(context.sink, statuses.previous, status, { results, author });
+  const linkedImages = linkedImagesOf(observed, before);
+  emitReconcileEvents(context.sink, statuses.previous, status, { results, author, linkedImages });
   emitFirewallReminder(context.sink, done, observed, desired);
   return writeError;
 }

@@ -216,6 +216,8 @@ export interface ObservedStack {
   /** The services for which `onFailure: Rollback` cannot act. One line for each cause, for `skep validate`. */
   readonly rollbackGaps?: readonly string[];
   readonly exposure?: StackExposure;
+  /** The services whose image comes from a link that leaves the checkout. Omitted without such a link. */
+  readonly linkedServices?: readonly string[];
   /** Those of the files and of the saved releases, as far as they have been read. */
   readonly versions?: ServiceVersions;
   /** Keyed by service. Missing where the docker client did not translate the service. */

@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path';
-import { isOutsideLink, outsideLinkWarning } from '../base/outside-link.ts';
+import { isOutsideLink, linkedValueRedactor, outsideLinkWarning } from '../base/outside-link.ts';
 import { readWithin } from '../base/read-within.ts';
 import { referencedFilesOf } from './secret-files.ts';
 import type { LocatedSpec } from './spec-files.ts';
@@ -15,11 +15,6 @@ export interface OutsideLinks {
   addTo(others: readonly string[]): readonly string[];
 }
 
-/** A shorter word occurs in ordinary text. */
-const MIN_HIDDEN_LENGTH = 4;
-/** Docker's YAML errors quote this many characters of a longer value. */
-const QUOTED_LENGTH = 7;
-
 /** Null if the spec refers to no such link. @param root the directory that must contain the files */
 export function findOutsideLinks(located: LocatedSpec, root: string): OutsideLinks | null {
   const { file, document } = located;
@@ -33,12 +28,9 @@ export function findOutsideLinks(located: LocatedSpec, root: string): OutsideLin
     ...(aws?.template?.file ? [resolve(dirname(file.path), aws.template.file)] : []),
   ].filter((path) => isOutsideLink(root, path));
   if (links.length === 0) return null;
-  const names = [document.name, ...stacks.map(({ name }) => name)];
-  const hidden = [...new Set(links.flatMap((path) => valuesIn(read(path))))]
-    .filter((value) => value.length >= MIN_HIDDEN_LENGTH && !names.includes(value))
-    .sort((a, b) => b.length - a.length);
+  const names = [document.name ?? '', ...stacks.map(({ name }) => name)];
   const warnings = links.map((path) => outsideLinkWarning(root, path));
-  const redact = (text: string): string => hidden.reduce((rest, value) => rest.replaceAll(value, '***'), text);
+  const redact = linkedValueRedactor(links.map(read), names);
   const isRepeated = (text: string): boolean => warnings.some((warning) => text.endsWith(warning));
   return {
     warnings,
@@ -46,13 +38,3 @@ export function findOutsideLinks(located: LocatedSpec, root: string): OutsideLin
     addTo: (others) => [...warnings, ...others.filter((text) => !isRepeated(text)).map(redact)],
   };
 }
-
-/** What follows the key of each line. Docker splits values into words, such as an image at its colon, so those count too. */
-const valuesIn = (text: string): readonly string[] =>
-  text.split(/\r?\n|\0/).flatMap((line) => {
-    if (/^\s*#/.test(line)) return [];
-    const value = line.replace(/^\s*(export |- )?[\w.-]+\s*(=(?!=*$)|:(\s|$))/, '').trim();
-    const unquoted = value.replace(/^(["'])(.*)\1$/, '$2');
-    const quoted = line.trim().length > QUOTED_LENGTH ? [line.trim(), unquoted] : [];
-    return [unquoted, ...value.split(/[^\p{L}\p{N}]+/u), ...quoted.map((long) => `${long.slice(0, QUOTED_LENGTH)}...`)];
-  });

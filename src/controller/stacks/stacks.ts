@@ -249,7 +249,7 @@ export function createStacks(options: StacksOptions): StackDeployer {
     const rollback = await observeRollback(ref, name, recorded[name], rendered?.ok ? rendered.value : null, signal);
     const pulled = checks.get(key);
     const desired = rendered?.ok ? ok(rendered.value.desired) : rendered;
-    const { notices = [], updateGaps = [], specs: declared } = rendered?.ok ? rendered.value : {};
+    const { notices = [], updateGaps = [], specs: declared, linkedServices } = rendered?.ok ? rendered.value : {};
     return {
       name,
       desired,
@@ -263,6 +263,7 @@ export function createStacks(options: StacksOptions): StackDeployer {
           versions: versionsOf(ref, name, rendered.value, recorded[name]),
         }),
       ...(declared && { specs: declared }),
+      ...(linkedServices && { linkedServices }),
       inProgress: running.get(key)?.work ?? null,
       last: results.get(key) ?? null,
       ...(pulled && { pulled }),

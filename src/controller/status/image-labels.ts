@@ -34,17 +34,9 @@ export function withLabelledImages(status: ClusterStatus, { before, observed }: 
   const mentioned = new Set(shippedImagesIn(JSON.stringify(parts)));
   const labels = Object.entries(known).filter(([image]) => mentioned.has(image));
   const label = (text: string): string => (text.includes(SHIPPED_IMAGE_HOST) ? withImageLabels(text, known) : text);
-  const labelled = { ...status, ...(mapTexts(parts, label) as Partial<ClusterStatus>) };
-  // A drift is recognized by its text, which the previous status has only with labels.
-  const drift = labelled.drift.map((entry) => {
-    const previous = before?.status.drift.find(
-      ({ what, difference }) => what === entry.what && difference === entry.difference,
-    );
-    return { ...entry, since: previous?.since ?? entry.since };
-  });
   return {
-    ...labelled,
-    drift,
+    ...status,
+    ...(mapTexts(parts, label) as Partial<ClusterStatus>),
     ...(labels.length > 0 && { imageLabels: Object.fromEntries(labels) }),
   };
 }

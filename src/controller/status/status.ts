@@ -31,6 +31,7 @@ import { lostImageNotices } from './image-notices.ts';
 import { infrastructureStatusOf } from './infrastructure.ts';
 import { jobNotices, jobsOf } from './jobs.ts';
 import { observedCountsOf, type StatusCounts } from './last-known.ts';
+import { withoutLinkedImages } from './linked-images.ts';
 import { moveOf } from './move.ts';
 import { noticesOf } from './notices.ts';
 import { portsStatusOf } from './ports.ts';
@@ -50,7 +51,15 @@ const MAX_FORECAST_STEPS = 200;
 /** Builds the status from the spec, the observed state, the plan, the step results and the previous status. */
 export function makeStatus(input: StatusInput): StatusFile {
   const file = statusFileOf(input);
-  return { ...file, status: withLabelledImages(file.status, input) };
+  const status = withoutLinkedImages(withLabelledImages(file.status, input), input);
+  // A drift is recognized by its text, in which the previous status has its images labeled or hidden.
+  const drift = status.drift.map((entry) => {
+    const previous = input.before?.status.drift.find(
+      ({ what, difference }) => what === entry.what && difference === entry.difference,
+    );
+    return { ...entry, since: previous?.since ?? entry.since };
+  });
+  return { ...file, status: { ...status, drift } };
 }
 
 function statusFileOf(input: StatusInput): StatusFile {
@@ -251,12 +260,7 @@ function driftOf({ plan, before, observed }: StatusInput): ClusterStatus['drift'
   // A failed observation closes no port, and must not resolve its alert.
   if (!observed.infrastructure.ok || !observed.record.ok)
     return before?.status.drift.filter(({ stack }) => stack) ?? [];
-  return plan.drift.map((entry) => {
-    const previous = before?.status.drift.find(
-      (candidate) => candidate.what === entry.what && candidate.difference === entry.difference,
-    );
-    return { ...entry, since: previous?.since ?? isoTime(observed.now) };
-  });
+  return plan.drift.map((entry) => ({ ...entry, since: isoTime(observed.now) }));
 }
 
 function outagesOf({ plan: { unreached = [] } }: StatusInput): Pick<ClusterStatus, 'unreached'> {

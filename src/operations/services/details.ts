@@ -1,4 +1,5 @@
 import { mapLimit } from '../../base/concurrency.ts';
+import { imageHiderOf, servicesWithHiddenImage } from '../../model/linked-images.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { blockedCause, HANGING } from '../../model/service/blocked.ts';
 import { type Cause, diagnose } from '../../model/service/diagnosis.ts';
@@ -16,6 +17,7 @@ import {
   type UpdateState,
 } from '../../model/service/inspection.ts';
 import { planRestart } from '../../model/service/restart.ts';
+import { mapStrings } from '../../model/spec-secrets.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { failedServicesOf } from '../../model/status/failed-release.ts';
 import type { ServiceChange } from '../../model/status/service-status.ts';
@@ -89,8 +91,12 @@ export async function readServiceDetails(
 ): Promise<ServiceDetails | null> {
   const { status } = access.file;
   const inspected = await inspectService(access, name, signal);
-  if (inspected.ok)
-    return liveDetails(inspected.value, await currentFailureOf(access, inspected.value, signal), access);
+  if (inspected.ok) {
+    const details = liveDetails(inspected.value, await currentFailureOf(access, inspected.value, signal), access);
+    if (!servicesWithHiddenImage(status.stacks).includes(name)) return details;
+    const images = [inspected.value.service, ...inspected.value.tasks].flatMap(({ image }) => image || []);
+    return mapStrings(details, '', imageHiderOf(images));
+  }
   const known = detailsFromStatus(name, status);
   if (inspected.problem.kind === 'gone') {
     const restartRefusal = `${name} does not exist in the swarm`;

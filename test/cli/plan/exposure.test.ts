@@ -1,6 +1,8 @@
 import { symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import type { ServiceAccess } from '../../../src/operations/services/access.ts';
+import { readServiceDetails } from '../../../src/operations/services/details.ts';
 import { aProject, specOf } from '../support/compose-project.ts';
 import { aProjectWithController } from '../support/deploy-controller.ts';
 
@@ -38,6 +40,32 @@ describe('a link that leaves the checkout', () => {
     }
   });
 
+  it('has its images hidden in the status, in events and in the details of a service', async () => {
+    const { put, path, harness, run, reconcile, stack, sim } = await aProjectWithController({}, '0.1');
+    const compose = (tag: string) => `services: {web: {image: "web:${tag}"}, db: {image: "store:1"}}`;
+    await put('.', { 'runner.env': 'NOTE=swordfish\nUSER=store\n' });
+    await put('clusters', { 'prod.yaml': SPEC, 'stacks/a.yaml': compose('1') });
+    await symlink(join(harness.dir, 'runner.env'), path('stacks/a.env'));
+    await reconcile(12);
+    for (const [text, state] of [
+      [compose('v$NOTE'), 'Healthy'],
+      ['services: [', 'Failed'],
+      [compose('w$NOTE'), 'Healthy'],
+    ] as const) {
+      await put('clusters', { 'stacks/a.yaml': text });
+      await reconcile(12);
+      expect(stack('shop')?.state).toBe(state);
+      const file = sim.status();
+      const access = { file, services: sim.provider.services, clock: sim.clock } as ServiceAccess;
+      const details = await readServiceDetails(access, 'shop_web', new AbortController().signal);
+      expect(details?.image.running).toEqual(['***']);
+      const shown = JSON.stringify([{ ...file.status, observation: null }, sim.events, details]);
+      expect(shown.match(/.{0,80}swordfish/g)).toBeNull();
+      expect(shown).toContain('store:1');
+    }
+    for (const command of ['status', 'explain']) expect((await run(command, 'demo')).output).toContain(WARNING);
+  });
+
   it("changes no count and no code of a plan if its values are skep's own words", async () => {
     const { put, path, harness, run, reconcile } = await aProjectWithController({}, '0.1');
     await put('.', { 'runner.env': 'KEY=service-account.json\nMODE=seen,defaults\nSTAGE=prod\n' });
@@ -64,10 +92,13 @@ describe('a link that leaves the checkout', () => {
   });
 
   it('is not quoted in an error', async () => {
-    const { put, path, harness, output } = await aProject({}, SPEC);
+    const { put, path, harness, output, reconcile, stack } = await aProjectWithController({}, '0.1');
+    await put('clusters', { 'prod.yaml': SPEC });
     await put('.', { token: 'services: {web: {image: web, ports: [swordfish]}}', 'clusters/stacks/a.env': '' });
     await symlink(join(harness.dir, 'token'), path('stacks/a.yaml'));
     expect(await harness.run('validate')).toBe(2);
     expect(output()).not.toContain('swordfi');
+    await reconcile(3);
+    expect(stack('shop')).toMatchObject({ state: 'Failed', because: expect.not.stringContaining('swordfi') });
   });
 });
