@@ -137,6 +137,18 @@ describe('a worker whose entry moves to the manager pool', () => {
     expect(after?.swarms[0]?.tasks.map(({ id }) => id)).toEqual(before?.swarms[0]?.tasks.map(({ id }) => id));
   });
 
+  it.each([
+    ['that it can keep', {}],
+    ['that must run on a worker', { ...constrainedTo('node.role==worker'), replicas: 0 }],
+  ])('is promoted after the reboot that was under way, with a service %s', async (_, deploy) => {
+    const stateless = [deploy, { volumes: [] }] as const;
+    const events = { 50: { kind: 'reboot', roll: 0.3 }, 60: edit('s1 s2 s3', '', ...stateless) } as const;
+    const result = await run(specOf('s1', 's2', ...stateless), events);
+    const steps = reconcileEntriesOf(result.trace).flatMap(({ plan }) => plan.batch);
+    expect(steps.find(({ kind }) => kind === 'restart-machine')).toMatchObject({ machine: 's2' });
+    expect(result).toMatchObject({ holds: [], phase: 'Ready', managers: ['s1', 's2', 's3'] });
+  });
+
   it('stays a worker until the third server has joined', async () => {
     const result = await grow(onWorker, { 50: { kind: 'kill', roll: 0.6, role: 'any' } });
     expect(result).toMatchObject({ managers: ['s1'], databaseOn: ['s2'] });

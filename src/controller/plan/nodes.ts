@@ -197,7 +197,7 @@ export function nodesOf(
       const member = reportedNodeId ? (byId.get(reportedNodeId) ?? null) : matchByHostname(machine, members, claimed);
       const pool = byName.get(machine.pool) ?? null;
       const node = { machine, member, pool, stage: stageOf(machine, member, pool) };
-      return member && pool && swarm && isReassignedWorker(member, pool, swarm)
+      return member && pool && swarm && isReassignedWorker(machine, member, pool, swarm)
         ? { ...node, isReassigned: true }
         : node;
     });

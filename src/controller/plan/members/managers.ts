@@ -16,7 +16,7 @@ import {
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { drainSafetyHold } from '../drains/drain.ts';
 import type { LeavingNode, Retiring } from '../leaving-nodes.ts';
-import { holdLabelOf, isJoining, isManagedMember, memberRemovalReason, type Node } from '../nodes.ts';
+import { holdLabelOf, isJoining, isLeaving, isManagedMember, memberRemovalReason, type Node } from '../nodes.ts';
 import {
   EMPTY_PARTIAL_PLAN,
   type LiveSituation,
@@ -233,7 +233,7 @@ export function planPromotions(
     member?.role === 'worker' &&
     member.manager === null &&
     // Managers are promoted before admission. A worker that was admitted to this pool is never promoted again.
-    (isReassigned ?? isJoining(member)) &&
+    (isReassigned ? !isLeaving({ member }) : isJoining(member)) &&
     holdLabelOf(member) === null &&
     member.state === 'ready'
       ? [member]
