@@ -13,6 +13,7 @@ const DEFAULT_GRACE_PERIOD = '10s';
 const PROXY_PORT_LABEL = /\.port$/;
 
 const STAYS_DOWN = 'a failed release stays down until skep rollback';
+const NETWORK_GAP = 'downtime in this release, until the services and any proxy are all on the new network';
 
 /** The relevant fields of `deploy`. */
 interface Deploy {
@@ -75,19 +76,31 @@ export function describeReleases(
       early.outcome === 'Keep' && !live?.down.includes(key)
         ? '; if that fails to start, the old task keeps serving'
         : '';
+    const changesNetwork = previous !== undefined && hasRenamedNetwork(stack.name, key, previous, file);
     // Workers have replicas too, so replicas alone are no reason to warn of failed requests.
     const { replicas = 1, labels = {} } = (service.deploy ?? {}) as Deploy;
     const isReplicatedServer = replicas > 1 && (gapOf(key, file, stack) === null || portOf([], labels) !== null);
     const gap =
       isExposed || isReplicatedServer || receivesRequests(key, file, stack)
-        ? [`${describeGap(key, file, stack)}${kept}`]
+        ? [changesNetwork ? NETWORK_GAP : `${describeGap(key, file, stack)}${kept}`]
         : [];
-    const isWarning = late.outcome !== 'Restart' || (gap.length > 0 && gapOf(key, file, stack) !== null);
+    const isWarning =
+      late.outcome !== 'Restart' || (gap.length > 0 && (changesNetwork || gapOf(key, file, stack) !== null));
     const isAdded = previous !== undefined && previous.services[key] === undefined;
     const scope =
       isAdded && [early, late].some(({ outcome }) => outcome === 'Restart') ? 'after this first release, ' : '';
     return [...gap, scope + describeFailure(early, late, stack)].map((text) => ({ key, text, isWarning }));
   });
+}
+
+/** A new name makes a new network, which tasks on the old one cannot reach. */
+function hasRenamedNetwork(stack: string, key: string, previous: StackFile, file: StackFile): boolean {
+  const networksIn = ({ services }: StackFile) =>
+    services[key] ? Object.keys(services[key].networks ?? { default: null }) : [];
+  const nameIn = ({ networks }: StackFile, network: string) => networks?.[network]?.name ?? `${stack}_${network}`;
+  return networksIn(file).some(
+    (network) => networksIn(previous).includes(network) && nameIn(previous, network) !== nameIn(file, network),
+  );
 }
 
 function describeGap(key: string, file: StackFile, stack: StackDeclaration): string {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { aBuiltProject } from '../support/built-project.ts';
 import { aProject } from '../support/compose-project.ts';
+import { aProjectWithController } from '../support/deploy-controller.ts';
 
 it('the plan of skep deploy says for each service that answers requests whether its releases have a gap, and what a failure does', async () => {
   const project = await aProject();
@@ -65,4 +66,17 @@ it('the plan warns of no downtime for a worker with several replicas', async () 
   const web = { image: 'web:1', ports: ['8000:80'], deploy };
   const output = await (await aBuiltProject({ web, worker: { image: 'worker:1', deploy } })).run('--yes');
   expect(output.match(/\S.*: downtime in each release/g)).toEqual(['web: downtime in each release']);
+});
+
+it('the plan announces the downtime of a move to a network with a new name', async () => {
+  const web = { image: 'web:1', ports: ['8000:80'], healthcheck: { test: 'wget http://localhost/' } };
+  const { put, deploy } = await aProjectWithController({}, '0.12');
+  async function planOf(networks: object): Promise<string> {
+    await put('My.Shop', { 'compose.yaml': JSON.stringify({ services: { web }, networks }) });
+    return (await deploy()).output;
+  }
+  expect(await planOf({})).toContain('web: no downtime');
+  const output = await planOf({ default: { name: 'shop-encrypted' } });
+  expect(output).toContain('web: downtime in this release');
+  expect(output).not.toContain('no downtime');
 });
