@@ -33,13 +33,15 @@ const MAX_HEAP_BYTES = 1e9;
 const MAX_PORTION = 50;
 const FIXED_SEEDS = JSON.parse(readFileSync(new URL('fixed-seeds.json', import.meta.url), 'utf8'));
 
-/** One line for each cluster that the schedule leaves neither Ready nor deleted, with its last hold. */
+/** One line for each cluster that the schedule leaves neither Ready nor deleted, with its last hold and the reasons of the others. */
 function describeUnready(seed, { trace }) {
   return [...(trace?.end?.statuses ?? [])].flatMap(([name, { status }]) => {
     if (['Ready', 'Deleted'].includes(status.phase)) return [];
     const hold = status.holds.toSorted((a, b) => a.since.localeCompare(b.since)).at(-1);
     const cause = hold ? `${hold.reason}: ${hold.what}, because ${hold.why}` : `no hold: ${status.because}`;
-    return `seed ${seed} leaves ${name} ${status.phase}. ${cause}`;
+    const others = new Set(status.holds.flatMap(({ reason }) => (reason === hold.reason ? [] : reason)));
+    const earlier = others.size > 0 ? ` after ${[...others].join(', ')}` : '';
+    return `seed ${seed} leaves ${name} ${status.phase}${earlier}. ${cause}`;
   });
 }
 
