@@ -1,9 +1,15 @@
-import { createWriteStream } from 'node:fs';
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { createWriteStream, readdirSync, readFileSync, statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { END_OF_TAR, tarEntry } from '../../docker/tar.ts';
+
+/**
+ * A release has ten thousand small files, and on a busy server each call to the thread pool waits for the scheduler. Files
+ * below this size are read synchronously and compressed together. The leader renews its lease between two batches.
+ */
+const BATCH_BYTES = 256 * 1_024;
 
 /** A directory or a file. Symbolic links are followed. */
 interface Member {
@@ -18,16 +24,32 @@ interface Member {
 export async function* membersOf(directory: string, entries: readonly string[]): AsyncGenerator<Member> {
   for (const entry of entries) {
     const path = join(directory, entry);
-    const info = await stat(path);
-    const content = info.isFile() ? await readFile(path) : null;
+    const info = statSync(path);
+    const read = () => (info.size < BATCH_BYTES ? readFileSync(path) : readFile(path));
+    const content = info.isFile() ? await read() : null;
     yield { entry, content, isExecutable: (info.mode & 0o100) !== 0 };
     if (content !== null) continue;
-    const names = (await readdir(path)).sort();
+    const names = readdirSync(path).sort();
     yield* membersOf(
       directory,
       names.map((name) => `${entry}/${name}`),
     );
   }
+}
+
+async function* inBatches(blocks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const batch: Buffer[] = [];
+  let bytes = 0;
+  for await (const block of blocks) {
+    bytes += block.length;
+    if (bytes < BATCH_BYTES) batch.push(block);
+    else {
+      // The block may be the Node.js binary, which is too large to copy.
+      yield* [Buffer.concat(batch.splice(0)), block];
+      bytes = 0;
+    }
+  }
+  yield Buffer.concat(batch);
 }
 
 /**
@@ -45,5 +67,5 @@ export function packRelease(
       yield* tarEntry(`${basename(directory)}/${entry}`, content, isExecutable ? 0o755 : 0o644);
     yield END_OF_TAR;
   }
-  return pipeline(blocks, createGzip({ chunkSize: 1 << 20 }), createWriteStream(path), { signal });
+  return pipeline(inBatches(blocks()), createGzip({ chunkSize: 1 << 20 }), createWriteStream(path), { signal });
 }

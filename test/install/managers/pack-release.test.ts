@@ -6,7 +6,18 @@ import { packRelease } from '../../../src/install/managers/pack-release.ts';
 import { createCliHarness } from '../../cli/support/cli-context.ts';
 
 const LONG = `dist/${'é'.repeat(60)}/${'x'.repeat(120)}.js`;
-const FILES = { skep: '#!/bin/sh\n', 'dist/empty': '', 'dist/block': 'b'.repeat(512), [LONG]: 'long' };
+const LARGE = {
+  'dist/half-1': '1'.repeat(200_000),
+  'dist/half-2': '2'.repeat(200_000),
+  'dist/large': 'l'.repeat(300_000),
+};
+const FILES: Readonly<Record<string, string>> = {
+  ...LARGE,
+  skep: '#!/bin/sh\n',
+  'dist/empty': '',
+  'dist/block': 'b'.repeat(512),
+  [LONG]: 'long',
+};
 
 async function pack(umask: number, time: number, order: (paths: string[]) => string[]) {
   const { dir, context } = await createCliHarness();
