@@ -132,6 +132,10 @@ describe('skep init --replace', () => {
         { ...volume, name: 'pg', lastBackupAt: at },
         { ...volume, name: 'logs' },
         { ...volume, name: 'uploads', state: 'Superseded' },
+        { ...volume, name: 'uploads', state: 'Bound', node: 's2', lastBackupAt: at },
+        { ...volume, name: 'exports', state: 'Superseded', users: [] },
+        { ...volume, name: 'exports', state: 'Bound', node: 's2' },
+        { ...volume, name: 'thumbnails', state: 'Superseded', contents: 'empty' },
       ],
       backups: [
         {
@@ -154,13 +158,15 @@ describe('skep init --replace', () => {
     const parts = [
       'pg of shop_db: the last backup is 14h old',
       'logs of shop_db: no backup',
+      'exports: no backup',
+      'in use on other servers: uploads.',
       'Any other service may start with an empty volume',
       SKEP.restoreLostNode('prod', 's1'),
       'not copied: disk=fast ssd\n',
       'LocalDataHeld',
     ];
     for (const part of parts) expect(site.stdout.text()).toContain(part);
-    expect(site.stdout.text()).not.toContain('uploads');
+    expect(site.stdout.text()).not.toContain('thumbnails');
   });
 
   it('asks for firewall rules without the lost server before any change, and reads them at the end', async () => {

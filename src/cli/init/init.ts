@@ -272,7 +272,7 @@ async function waitUntilReady(
   );
   if (code !== EXIT.success || spec.spec.managers.count === 1) return code;
   printStderr(context, 'Waiting until every manager runs the controller');
-  await waitForControllers(opened, context);
+  await waitForControllers(opened, timeoutMs, context);
   return code;
 }
 
@@ -296,7 +296,7 @@ async function summaryOf(run: steps.InitRun, opened: OpenServers, isOnlyCluster:
     hasReceivers ? 'Notifications are set up.' : 'There are no notifications: see docs/guides/monitoring.md.',
     ...(run.plan.added.length > 0 && run.facts.files
       ? [
-          `Add the new servers to your DNS records. Colleagues and pipelines need their SSH keys there, and the new spec: commit ${opened.located.file.shown}.`,
+          `Add the new servers to your DNS records. Colleagues and pipelines need their SSH keys there, and the new spec: commit ${relative(run.context.cwd, opened.located.file.path)}.`,
         ]
       : []),
     ...(await describeFirewalls(run, opened)),

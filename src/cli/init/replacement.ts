@@ -1,3 +1,4 @@
+import { relative } from 'node:path';
 import { CliError } from '../../base/exit.ts';
 import { findCopies } from '../../install/managers/find-copies.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
@@ -39,7 +40,7 @@ export function describeReplacement({ facts, context }: InitRun): readonly strin
     .map(([key, value]) => `${key}=${value}`);
   return [
     ...(status
-      ? describeUnrestoredData(cluster, name, status, context.clock.now())
+      ? describeData(cluster, name, status, context.clock.now())
       : [`No controller leads at the moment, so skep cannot list the data on ${name}.`]),
     'This command restores no data, and discards none.',
     ...(manual.length > 0
@@ -48,16 +49,29 @@ export function describeReplacement({ facts, context }: InitRun): readonly strin
   ];
 }
 
-const unrestoredVolumes = ({ volumes = [] }: ClusterStatus, lost: string) =>
-  volumes.filter(({ node, state }) => node === lost && state !== 'Superseded');
+/** An empty start supersedes a volume too, and so does a restore whose backup lacks it. */
+function volumesOn(lost: string, { volumes = [] }: ClusterStatus) {
+  const own = volumes.filter(({ node, contents }) => node === lost && contents !== 'empty');
+  const superseded = own.filter(
+    ({ name, state }) => state === 'Superseded' && volumes.some((copy) => copy.name === name && copy.lastBackupAt),
+  );
+  return { superseded, unrestored: own.filter((volume) => !superseded.includes(volume)) };
+}
 
-function describeUnrestoredData(cluster: string, lost: string, status: ClusterStatus, now: number): readonly string[] {
-  const volumes = unrestoredVolumes(status, lost);
-  if (volumes.length === 0) return [`skep knows of no data on ${lost} that still needs a restore.`];
+function describeData(cluster: string, lost: string, status: ClusterStatus, now: number): readonly string[] {
+  const { superseded, unrestored: volumes } = volumesOn(lost, status);
+  const elsewhere =
+    superseded.length > 0
+      ? [
+          `These volumes of ${lost} are now in use on other servers: ${superseded.map(({ name }) => name).join(', ')}. If one was not restored there, it holds the final removal of ${lost}.`,
+        ]
+      : [];
+  if (volumes.length === 0) return elsewhere.length > 0 ? elsewhere : [`skep knows of no data on ${lost}.`];
   const hasDestination = status.backups?.some(
     ({ node, snapshot, restoreTo }) => node === lost && snapshot && restoreTo !== undefined && restoreTo !== lost,
   );
   return [
+    ...elsewhere,
     `This data on ${lost} has not been restored:`,
     ...volumes.map(({ name, users, lastBackupAt }) => {
       const backup = lastBackupAt ? `the last backup is ${span(Date.parse(lastBackupAt), now)} old` : 'no backup';
@@ -97,7 +111,7 @@ export async function finishReplacement(
   const isManager = opened.machines.some(({ name, pool }) => name === successor.name && pool === MANAGERS);
   if (isManager) {
     printStderr(context, 'Waiting until every manager runs the controller');
-    await waitForControllers(reachable, context);
+    await waitForControllers(reachable, timeoutMs, context);
   }
   const hosts = [...new Set(routesOf(spec).map(({ host }) => host))];
   const address = successor.addresses.find(isPublic) ?? 'its public address';
@@ -113,7 +127,7 @@ export async function finishReplacement(
     ...(awaiting.length > 0 ? [`Waiting for a restore: ${awaiting.join(', ')}. Run: ${SKEP.restore(cluster)}`] : []),
     ...describeNodeLosses(status.nodeLoss, context.clock.now()),
     `Update ${hosts.length > 0 ? `the DNS records of ${hosts.join(', ')}` : 'your DNS records'}: add ${successor.name} (${address}), and remove the lost server.`,
-    `Colleagues and pipelines need their SSH keys on ${successor.name}, and the new spec: commit ${located.file.shown}.`,
+    `Colleagues and pipelines need their SSH keys on ${successor.name}, and the new spec: commit ${relative(context.cwd, located.file.path)}.`,
   ];
 }
 

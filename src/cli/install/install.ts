@@ -190,9 +190,9 @@ export async function publishFiles(
   await publishPlannedFiles(managerDestination(opened, machine), publication, paths, context);
 }
 
-/** Waits until every server in the manager pool runs a working leader or standby. */
-export async function waitForControllers(managers: Managers, context: CliContext): Promise<void> {
-  await waitForCopies(managers, context, problemOf).catch((error: unknown) => {
+/** Waits until every server in the manager pool runs a working leader or standby. The leader may first have to install them. */
+export async function waitForControllers(managers: Managers, timeoutMs: number, context: CliContext): Promise<void> {
+  await waitForCopies(managers, context, problemOf, Math.max(timeoutMs, HEALTH_TIMEOUT_MS)).catch((error: unknown) => {
     throw withResumeHint(error);
   });
 }
@@ -211,9 +211,10 @@ async function waitForCopies(
   managers: Managers,
   context: CliContext,
   check: (copy: ManagerCopy, leader: ManagerCopy | null) => string | null,
+  timeoutMs = HEALTH_TIMEOUT_MS,
 ): Promise<ManagerCopy> {
   const { clock, signal } = context;
-  const deadline = clock.monotonic() + HEALTH_TIMEOUT_MS;
+  const deadline = clock.monotonic() + timeoutMs;
   for (;;) {
     const { copies, failures, leader, best } = await findCopies(managers, context, { all: true });
     const problems = [
@@ -227,7 +228,7 @@ async function waitForCopies(
     if (clock.monotonic() >= deadline)
       throw new CliError(
         [
-          `After ${HEALTH_TIMEOUT_MS / 60_000} minutes, not every manager runs a working controller:`,
+          `After ${Math.round(timeoutMs / 60_000)} minutes, not every manager runs a working controller:`,
           ...problems,
           `For details, run on those managers and on the leader: ${ON_SERVER.showControllerLog()}`,
         ].join('\n'),

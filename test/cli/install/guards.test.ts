@@ -71,8 +71,8 @@ describe('the wait for the controllers of skep init', () => {
       elapsedMs += 120_000;
     };
     const clock = { now: () => context.clock.now(), monotonic: () => elapsedMs, sleep };
-    await expect(waitForControllers(access, { ...context, clock })).rejects.toThrow(
-      /^After 4 minutes, .*\nm3: .*on the leader: .*run the same command again/s,
+    await expect(waitForControllers(access, 600_000, { ...context, clock })).rejects.toThrow(
+      /^After 10 minutes, .*\nm3: .*on the leader: .*run the same command again/s,
     );
   });
 });
