@@ -23,6 +23,7 @@ import { conditionsOf, messagesOf } from './conditions.ts';
 import { deploymentsOf } from './deployments.ts';
 import { recentActionsOf } from './done.ts';
 import { alertSettingsOf, withDowntime } from './downtime.ts';
+import { withDriftStarts } from './drift-starts.ts';
 import { balancerChangeOf, endpointsOf } from './endpoints.ts';
 import { generationsOf } from './generation.ts';
 import { historyOf } from './history.ts';
@@ -52,14 +53,7 @@ const MAX_FORECAST_STEPS = 200;
 export function makeStatus(input: StatusInput): StatusFile {
   const file = statusFileOf(input);
   const status = withoutLinkedImages(withLabelledImages(file.status, input), input);
-  // A drift is recognized by its text, in which the previous status has its images labeled or hidden.
-  const drift = status.drift.map((entry) => {
-    const previous = input.before?.status.drift.find(
-      ({ what, difference }) => what === entry.what && difference === entry.difference,
-    );
-    return { ...entry, since: previous?.since ?? entry.since };
-  });
-  return { ...file, status: { ...status, drift } };
+  return { ...file, status: withDriftStarts(status, input.before) };
 }
 
 function statusFileOf(input: StatusInput): StatusFile {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { withDriftStarts } from '../../../src/controller/status/drift-starts.ts';
 import { withLabelledImages } from '../../../src/controller/status/image-labels.ts';
 import type { StatusInput } from '../../../src/controller/status/status-input.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
@@ -14,7 +15,7 @@ it('names a shipped image by its commit in a notice, and in a drift, which keeps
     ];
     const notices = [{ kind: 'NewerImage' as const, what: `no node has ${IMAGE}`, cure: '' }];
     const input = { before: { ...file, status: previous }, observed: {} } as StatusInput;
-    return withLabelledImages({ ...file.status, drift, notices }, input);
+    return withDriftStarts(withLabelledImages({ ...file.status, drift, notices }, input), input.before);
   }
   const first = next({ ...file.status, imageLabels: { [IMAGE]: '4e1a9c2f' } }, '2026-01-01T00:00:00.000Z');
   expect(next(first, '2026-01-02T00:00:00.000Z')).toMatchObject({
