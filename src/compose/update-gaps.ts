@@ -5,7 +5,7 @@ import { type FailedRelease, failedReleaseOf, isExposedIn, type LiveStack } from
 import { localSourcesIn, storageFactsOf } from './service-data.ts';
 import { dependenciesOf } from './service-needs.ts';
 import type { ComposeService, StackFile } from './stack-file.ts';
-import { gapOf, isDeclaredDatabase, isJob, receivesRequests } from './translate/update-order.ts';
+import { gapOf, isDeclaredDatabase, isJob, receivesRequests, usesHostNetwork } from './translate/update-order.ts';
 
 /** Docker's default `stop_grace_period`. A shorter one cuts off long requests and queries. */
 const DEFAULT_GRACE_PERIOD = '10s';
@@ -79,7 +79,9 @@ export function describeReleases(
     const changesNetwork = previous !== undefined && hasRenamedNetwork(stack.name, key, previous, file);
     // Workers have replicas too, so replicas alone are no reason to warn of failed requests.
     const { replicas = 1, labels = {} } = (service.deploy ?? {}) as Deploy;
-    const isReplicatedServer = replicas > 1 && (gapOf(key, file, stack) === null || portOf([], labels) !== null);
+    const isReplicatedServer =
+      replicas > 1 &&
+      (gapOf(key, file, stack) === null || portOf([], labels) !== null || usesHostNetwork(service, file));
     const gap =
       isExposed || isReplicatedServer || receivesRequests(key, file, stack)
         ? [changesNetwork ? NETWORK_GAP : `${describeGap(key, file, stack)}${kept}`]

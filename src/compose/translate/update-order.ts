@@ -67,13 +67,16 @@ const hasHealthCheck = ({ healthcheck }: ComposeService): boolean => healthcheck
 export const isDeclaredDatabase = (service: ComposeService, { volumes }: StackFile): boolean =>
   isDatabase({ ...storageFactsOf('', service, volumes), image: service.image });
 
+export const usesHostNetwork = ({ networks = {} }: ComposeService, file: StackFile): boolean =>
+  Object.keys(networks).some((name) => file.networks?.[name]?.name === 'host');
+
 /** Why two tasks must not, or cannot, run at once. */
 function vetoOf(service: ComposeService, file: StackFile): string | null {
-  const { deploy, ports = [], networks = {}, volumes = [] } = service;
+  const { deploy, ports = [], volumes = [] } = service;
   const { placement, resources } = deployOf(service);
   if (isDeclaredDatabase(service, file)) return 'a database must not run twice';
   if (deploy?.mode === 'global') return 'it is a global service';
-  if (Object.keys(networks).some((name) => file.networks?.[name]?.name === 'host')) return 'it uses the host network';
+  if (usesHostNetwork(service, file)) return 'it uses the host network';
   if (ports.some(({ mode }) => mode === 'host')) return 'two tasks cannot bind one host port: use a route instead';
   if (placement?.max_replicas_per_node) return 'max_replicas_per_node may leave no room for a second task';
   if (volumes.some(({ source }) => source?.endsWith('docker.sock'))) return 'it mounts the Docker socket';
