@@ -203,6 +203,11 @@ export function bindContent(
     const fileTarget = posix.join(target, relative(source, path).split(sep).join('/'));
     if (nested.some((other) => isWithin(other, fileTarget))) continue;
     const found = reader.entry(path);
+    if (found.kind === 'refused' && found.isTooLarge && isDirectory && !isReadOnly) {
+      reader.files.set(path, { role: 'content', bytes: null });
+      const large = `${projectPathOf(path, translation)} ${found.reason}`;
+      return reject(`${large}: put the files in an image, or if they are data, ${asData}`);
+    }
     const isSecret =
       found.kind === 'file' && (isEnvFileName(path) || isSopsEncrypted(found.bytes) || hasPrivateKey(found.bytes));
     const bytes = reader.file(path, isSecret ? 'secret' : 'content', locate('volumes', target));

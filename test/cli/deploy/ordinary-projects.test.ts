@@ -75,6 +75,14 @@ describe('skep deploy', () => {
     expect(await deploy('--yes')).toBe(WRITTEN);
   });
 
+  it('advises a volume for a writable directory with a large file', async () => {
+    const files = { 'index/words.bin': 'x'.repeat(2 ** 20 + 1) };
+    const { deploy, output } = await aRepository({ volumes: ['./index:/srv/index'] }, files);
+    expect([await deploy('--yes'), output()]).toEqual([2, expect.stringMatching(/words.bin.*--data .\/index/)]);
+    expect([await deploy('--yes', '--data', './index'), output()]).toEqual([2, expect.stringContaining('--empty')]);
+    expect(await deploy('--yes', '--data', './index', '--empty')).toBe(WRITTEN);
+  });
+
   it('warns that a file is read-only unless servers only read it', async () => {
     const volumes = [
       './Caddyfile:/etc/caddy/Caddyfile',
