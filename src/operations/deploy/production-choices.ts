@@ -11,6 +11,8 @@ import { valuesIn } from './release/env-edit.ts';
 const COMPOSE_FILE = /^((docker-)?compose[._-])?prod(uction)?([._-](docker-)?compose)?\.ya?ml$/;
 /** A project without a default file may share this one between its environments. */
 const BASE_FILE = /^(docker-)?compose[._-](base|common)\.ya?ml$/;
+/** Where a project documents or scripts its deployment. */
+const INSTRUCTIONS_FILE = /\.(md|sh)$|^(makefile|justfile)$/i;
 /** Frameworks keep secrets in the `.local` file, and commit the other one. */
 const ENV_FILES = [
   '.env.production.local',
@@ -22,6 +24,8 @@ const ENV_FILES = [
   '.production.env',
   '.prod.env',
 ];
+/** The keys by which a client or a proxy reaches a service. */
+const ACCESS_KEYS = ['ports', 'expose', 'networks', 'labels', 'network_mode'];
 
 interface ProjectDirectory {
   readonly source: string;
@@ -48,7 +52,11 @@ export function productionComposeFiles(directory: ProjectDirectory): readonly (r
       if (text === textOf(main, read)) return [];
       const { project } = load({ compose: [path], env: null }, directory);
       if (!isSelfContained(project)) return [[main, path]];
-      return isOverride(project, text, basename(main)) ? [[main, path], [path]] : [[path], [main, path]];
+      const instructions = names.filter((one) => one === name || INSTRUCTIONS_FILE.test(one));
+      const isOnTop =
+        isOverride(project, text) ||
+        instructions.some((one) => combines(textOf(join(source, one), read), basename(main), name));
+      return isOnTop ? [[main, path], [path]] : [[path], [main, path]];
     });
 }
 
@@ -64,12 +72,22 @@ function isSelfContained({ services, inactiveServices, volumes, networks }: Proj
   );
 }
 
-/** A file that loads alone is still an override if its comments or merge tags say so, or if no client could reach its services. */
-function isOverride({ services }: Project, text: string, main: string): boolean {
-  if (text.includes(`-f ${main} `) || /:\s+!(reset|override)\b/.test(text)) return true;
-  return [...services.values()].every(({ value: { ports, expose, networks, labels, network_mode: mode } }) =>
-    [ports, expose, networks, labels, mode].every((setting) => Object.keys(setting ?? {}).length === 0),
+/** A file that loads alone is still an override if its merge tags say so, or if no client could reach its services. */
+function isOverride({ services }: Project, text: string): boolean {
+  if (/:\s+!(reset|override)\b/.test(text)) return true;
+  // The variables file is not chosen yet, and the loader drops a port that is invalid without its variable.
+  return [...services.values()].every(({ origins }) =>
+    origins.every(({ node }) => ACCESS_KEYS.every((key) => !node.entries?.has(key))),
   );
+}
+
+/** Whether the text has a command that passes both files to Compose, in this order. */
+function combines(text: string, main: string, override: string): boolean {
+  const commands = text.replace(/\\\r?\n/g, ' ').split(/[\n;&|`]/);
+  return commands.some((command) => {
+    const files = [...command.matchAll(/\s(?:-f|--file)[\s=]+["']?(?:\.\/)?([\w.-]+)/g)].map(([, file]) => file);
+    return files[0] === main && files.includes(override);
+  });
 }
 
 export interface ProductionEnv {

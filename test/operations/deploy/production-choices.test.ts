@@ -32,6 +32,17 @@ describe('the Compose files for production', () => {
     ['is a whole project', web(), [ALONE, ON_TOP]],
     ['has a byte order mark', `\ufeff${web()}\r\n`, [ALONE, ON_TOP]],
     ['requires a variable', web(`, user: "$\{ID:?}"`), [ALONE, ON_TOP]],
+    [
+      'takes its image and port from variables',
+      'services: {web: {image: $IMAGE, ports: ["$PORT:$PORT"]}}',
+      [ALONE, ON_TOP],
+    ],
+    [
+      'takes its port from an anchor',
+      'x-web: &web {ports: ["80:80"]}\nservices: {web: {<<: *web, image: web}}',
+      [ALONE, ON_TOP],
+    ],
+    ['documents the default file', `# For development: docker compose -f compose.yaml up\n${web()}`, [ALONE, ON_TOP]],
     ['lacks its env file', web(', env_file: .env.prod'), [ALONE, ON_TOP]],
     ['has no image', 'services: {web: {ports: ["80:80"]}}', [ON_TOP]],
     ['depends on another service', web(', depends_on: [db]'), [ON_TOP]],
@@ -44,6 +55,14 @@ describe('the Compose files for production', () => {
     ['is no Compose file', 'database: production', []],
   ])('are ordered for a file that %s', (_, text, choices) =>
     expect(choicesIn({ ...MAIN, [ALONE]: text })).toEqual(choices),
+  );
+
+  it.each([
+    ['README.md', `Run \`docker compose -f compose.yaml -f ${ALONE} up\`.`, ON_TOP],
+    ['ship.sh', `docker compose --file=./compose.yaml \\\r\n  --file "${ALONE}" up`, ON_TOP],
+    ['Makefile', `\tdocker compose -f compose.yaml down && docker compose -f ${ALONE} up`, ALONE],
+  ])('are combined as the command in %s does', (name, text, first) =>
+    expect(choicesIn({ ...MAIN, [ALONE]: web(), [name]: text })[0]).toBe(first),
   );
 });
 
