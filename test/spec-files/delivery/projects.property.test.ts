@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
+  aSharedController,
   type Checkout,
   type SharedController,
   takeOffer,
@@ -89,8 +90,7 @@ async function checkCommand(
   const { stack, files, unsent } = actor;
   const mine = actor.checkout.versions();
   const isPush = command === 'push' || stack === 'wiki' || mine[stack] === undefined;
-  const isClean = actor.checkout.git('status', '--porcelain') === '';
-  const isJob = command === 'job' && stack === 'blog' && isClean;
+  const isJob = command === 'job' && stack === 'blog' && actor.checkout.git('status', '--porcelain') === '';
   const checkout = isJob ? controller.job('blog') : actor.checkout;
   const run = () => (isPush ? checkout.push() : checkout.release(stack, command === 'replace'));
   let [before, layer] = [controller.versions(), controller.layer()];
@@ -145,10 +145,10 @@ async function checkCommand(
     else if (isFresh || (isPush && mine[part] !== undefined))
       expect(output, `an edit arrives or is named: ${context}`).toContain(nameOf(part));
   }
-  expect([controller.spec() !== null, controller.file(WIKI_FILE)], context).toEqual([
-    true,
-    expect.stringContaining('wiki:'),
-  ]);
+  expect(
+    [controller.spec() !== null, controller.file(WIKI_FILE)],
+    `the spec is valid and has its files: ${context}`,
+  ).toEqual([true, expect.stringContaining('wiki:')]);
   expect(await checkout.isAwaited(), `a wait ends: ${context}`).toBe(true);
   const text = controller.file('demo.yaml');
   expect([(await run()).isRefused, controller.file('demo.yaml')], `a repeated run sends nothing: ${context}`).toEqual([
@@ -159,8 +159,8 @@ async function checkCommand(
 
 it('changes a part of the spec only as its sender has seen and edited it', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 8, maxLength: 10 }), async (steps) => {
-      const { controller, shop, blog, wiki } = await threeProjects();
+    fc.asyncProperty(fc.array(step, { minLength: 8, maxLength: 10 }), fc.boolean(), async (steps, isWikiFrom011) => {
+      const { controller, shop, blog, wiki } = await threeProjects(isWikiFrom011);
       const actorOf = (checkout: Checkout, stack: string): Actor => ({
         checkout,
         stack,
@@ -187,5 +187,56 @@ it('changes a part of the spec only as its sender has seen and edited it', async
       }
     }),
     { numRuns: SEQUENCES, endOnFailure: true },
+  );
+});
+
+/** These properties have far fewer cases. */
+const SHORT_RUNS = { numRuns: Math.ceil(SEQUENCES / 10), endOnFailure: true };
+const REPOSITORIES = ['shop', 'blog', 'wiki'] as const;
+
+it('gives edits of different parts the same result in any order', async () => {
+  const repository = fc.constantFrom(...REPOSITORIES);
+  const edits = fc.record({
+    order: fc.shuffledSubarray([...REPOSITORIES], { minLength: 3 }),
+    pushers: fc.subarray([...REPOSITORIES]),
+    editors: fc.record({ engine: repository, metadata: repository }),
+  });
+  await fc.assert(
+    fc.asyncProperty(edits, async ({ order, pushers, editors }) => {
+      const { controller, ...checkouts } = await threeProjects();
+      for (const name of order) checkouts[name].commit({ [name]: 2 });
+      for (const [part, name] of Object.entries(editors)) checkouts[name].commit({ [part]: 2 });
+      for (const name of order)
+        await (name === 'wiki' || pushers.includes(name) ? checkouts[name].push() : checkouts[name].release());
+      expect(Object.entries(controller.versions()).join(' ')).toBe(
+        'metadata,2 engine,2 shop,2 staging,1 blog,2 wiki,2',
+      );
+    }),
+    SHORT_RUNS,
+  );
+});
+
+it("sends a single project's committed spec whole, as skep 0.11 does", async () => {
+  const edit = fc.record({
+    part: fc.constantFrom(...SETTINGS, 'shop'),
+    isJob: fc.boolean(),
+    command: fc.constantFrom(...(['release', 'push', 'publishAs011'] as const)),
+  });
+  await fc.assert(
+    fc.asyncProperty(fc.array(edit, { minLength: 6, maxLength: 8 }), async (edits) => {
+      const controller = aSharedController();
+      const shop = controller.repository('shop', { engine: 1, shop: 1 });
+      await shop.push();
+      for (const { part, isJob, command } of edits) {
+        // A part's second edit is a revert.
+        shop.commit({ [part]: shop.versions()[part] === 1 ? 2 : 1 });
+        await (isJob ? controller.job('shop') : shop)[command]();
+        expect([controller.file('demo.yaml'), controller.layer()?.commit]).toEqual([
+          shop.text(),
+          shop.git('rev-parse', 'HEAD'),
+        ]);
+      }
+    }),
+    SHORT_RUNS,
   );
 });

@@ -131,6 +131,20 @@ describe('repositories that share a cluster', () => {
     expect([await blog.release(), controller.versions().wiki]).toEqual([note(/keeps stacks.wiki/), 2]);
   });
 
+  it('remove a stack file from skep 0.11 only where its Compose file has been', async () => {
+    const { controller, blog, wiki } = await threeProjects(true);
+    blog.commit({ wiki: 1, blog: 2 });
+    await blog.publishAs011('blog');
+    blog.commit({ wiki: undefined });
+    const kept = note(/keeps stacks.wiki/);
+    expect([await controller.job('blog').release(), await blog.push(), await blog.push()]).toEqual([kept, kept, kept]);
+    expect([controller.versions().wiki, controller.file(WIKI_FILE)]).toEqual([1, wikiWith(0)]);
+    wiki.git('rm', `clusters/${WIKI_FILE}`);
+    wiki.commit({ wiki: undefined, blog: undefined });
+    await controller.job('wiki').push();
+    expect(controller.versions()).not.toHaveProperty('wiki');
+  });
+
   it('can still release with skep 0.11 after a merge of all their edits', async () => {
     const { shop, wiki } = await threeProjects();
     shop.commit({ shop: 2 });

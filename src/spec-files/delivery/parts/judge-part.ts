@@ -1,10 +1,13 @@
+import { existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import type { Caller } from '../../../base/caller.ts';
 import type { Paths } from '../../../model/paths.ts';
 import type { LocatedSpec } from '../../spec-files.ts';
 import { projectPath } from '../cluster-files.ts';
 import { digestOf, readLastPush } from '../last-push.ts';
+import { entryIn } from '../releases.ts';
 import { specDigestOf, specOriginOf } from '../spec-origin.ts';
-import { ancestryOf, specHistoryOf } from './history.ts';
+import { ancestryOf, historyOf, specHistoryOf } from './history.ts';
 import { readLastMerge } from './last-merge.ts';
 import { originsIn, type PartOrigin, type PushedLayer } from './origins.ts';
 import { ownershipOf, type Relation, type ReleaseHeads } from './ownership.ts';
@@ -79,6 +82,21 @@ export async function createJudge(
     return history.hadSince(at, matches);
   }
 
+  /**
+   * skep 0.11 recorded no owner for a stack without a release, and made every repository list all entries. Only the stack's own
+   * repository needed its Compose files.
+   */
+  async function isBorrowedEntry(part: string, { owner }: PartOrigin): Promise<boolean> {
+    const entry = entryIn(remote, stackOf(part) ?? '');
+    if (!entry || entry.released || owner || !(await history.at('HEAD'))) return false;
+    for (const file of entry.compose) {
+      const path = resolve(dirname(remote.file.path), file);
+      if (existsSync(path) || lastPush?.own[projectPath(paths.specs, path)]) return false;
+      if (await historyOf(path, () => true, caller).hadSince(0, () => true)) return false;
+    }
+    return true;
+  }
+
   async function verdictOf(
     { part, origin, sender }: Omit<Judgment, 'verdict'>,
     { ignoresResults, undoesOwn }: Rules,
@@ -119,7 +137,10 @@ export async function createJudge(
     async judge(part: string, rules: Rules): Promise<Judgment> {
       const origin = originOf(part);
       const facts = { part, origin, sender: await senderOf(part, origin) };
-      return { ...facts, verdict: await verdictOf(facts, rules) };
+      const verdict = await verdictOf(facts, rules);
+      // A clone that is behind lacks the Compose files too, so an outdated file stays outdated.
+      const isDeleted = verdict !== 'outdated' && verdict !== 'foreign' && !partsOf(local).has(part);
+      return { ...facts, verdict: isDeleted && (await isBorrowedEntry(part, origin)) ? 'trimmed' : verdict };
     },
     /** Whether another repository has an entry in the controller's spec. */
     async isShared(): Promise<boolean> {

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { systemClock } from '../../../../src/base/clock.ts';
@@ -41,7 +41,15 @@ function textOf({ metadata = 0, engine, ...entries }: Versions): string {
   });
 }
 
+const parsedVersions = new Map<string, Versions>();
+
 function versionsIn(text: string): Versions {
+  const versions = parsedVersions.get(text) ?? parseVersions(text);
+  parsedVersions.set(text, versions);
+  return versions;
+}
+
+function parseVersions(text: string): Versions {
   const { metadata, spec } = parse(text);
   const stacks: readonly { name: string; timeout: string }[] = spec.stacks;
   return {
@@ -134,8 +142,7 @@ export function aSharedController() {
       versions: () => versionsIn(text()),
       commit(changes?: Versions): void {
         if (changes) edit(changes);
-        git('add', '--all');
-        git('commit', '--allow-empty', '--message', 'Change');
+        git('commit', '--all', '--allow-empty', '--message', 'Change');
       },
       release: (stack = project, isReplacing = false) => resultOf(release(stack, isReplacing)),
       async push(options: Partial<Parameters<typeof pushFiles>[1]> = {}) {
@@ -151,7 +158,9 @@ export function aSharedController() {
       /** Sends the whole committed spec, with a release of `stack` if it is given, and records no parts. */
       async publishAs011(stack?: string): Promise<void> {
         const released = stack && { [`releases/${stack}.json`]: encodeFile(JSON.stringify(await sourceOf())) };
-        const layer = { ...files(), 'project/demo.yaml': encodeFile(text()), ...released };
+        const wikiPath = join(paths.specs, WIKI_FILE);
+        const wiki = existsSync(wikiPath) && { [`project/${WIKI_FILE}`]: encodeFile(readFileSync(wikiPath)) };
+        const layer = { ...files(), 'project/demo.yaml': encodeFile(text()), ...wiki, ...released };
         const all = { ...layer, ...(set.pushed && specOriginFile(set.pushed, layer, spec())) };
         await destination.publish({ layer: 'pushed', files: all, commit: git('rev-parse', 'HEAD'), by: project });
       },
@@ -196,6 +205,7 @@ export function aSharedController() {
       created.git('remote', 'add', 'origin', `file://${created.directory}`);
       created.write('demo.yaml', textOf(versions));
       if (project === 'wiki') created.write(WIKI_FILE, wikiWith(0));
+      created.git('add', '--all');
       created.commit();
       return created;
     },
@@ -209,14 +219,20 @@ export type Checkout = ReturnType<SharedController['clone']>;
 export const takeOffer = ({ output }: Result): void =>
   void execFileSync('sh', ['-c', /\bcp .*/.exec(output)?.[0] ?? 'false']);
 
-/** `shop` has the stacks `shop` and `staging`, `blog` has joined with a copy of that spec, and `wiki` with only the settings. */
-export async function threeProjects() {
+/**
+ * `shop` has the stacks `shop` and `staging`, `blog` has joined with a copy of that spec, and `wiki` with only the settings.
+ * @param isWikiFrom011 `wiki` has joined with skep 0.11, and so with the whole spec
+ */
+export async function threeProjects(isWikiFrom011 = false) {
   const controller = aSharedController();
   const shop = controller.repository('shop', { engine: 1, shop: 1, staging: 1 });
   const results = [await shop.push(), await shop.release(), await shop.release('staging')];
   const blog = controller.repository('blog', { ...shop.versions(), blog: 1 });
-  const wiki = controller.repository('wiki', { engine: 1, wiki: 1 });
-  const refusal = [...results, await blog.release(), await wiki.push()].find(({ isRefused }) => isRefused);
+  const wiki = controller.repository('wiki', { ...(isWikiFrom011 && blog.versions()), engine: 1, wiki: 1 });
+  results.push(await blog.release());
+  if (isWikiFrom011) await wiki.publishAs011();
+  else results.push(await wiki.push());
+  const refusal = results.find(({ isRefused }) => isRefused);
   if (refusal) throw new Error(refusal.output);
   return { controller, shop, blog, wiki };
 }
