@@ -42,6 +42,8 @@ export interface StackService
     | 'updateOrder'
   > {
   readonly ports: readonly string[];
+  /** Its networks that have a fixed name, and that its stack creates. */
+  readonly namedNetworks?: readonly string[];
   readonly container?: StackContainer;
   /** True if a failed update rolls back, false if it pauses. */
   readonly rollsBack: boolean;

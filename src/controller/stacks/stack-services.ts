@@ -64,6 +64,10 @@ export function stackServices(
     const mode = MODES.find((candidate) => candidate === deploy.mode) ?? 'replicated';
     const name = `${stack}_${key}`;
     const storage = storageFactsOf(stack, { ...(volumes && { volumes }) }, file.volumes);
+    const namedNetworks = Object.keys(file.services[key]?.networks ?? { default: null }).flatMap((network) => {
+      const declared = file.networks?.[network];
+      return declared?.name && !declared.external ? declared.name : [];
+    });
     return {
       name,
       ...(image && { image: withoutDigest(image) }),
@@ -72,6 +76,7 @@ export function stackServices(
       labels: { ...labels, [STACK_LABEL]: stack },
       localData: [...localSourcesIn(storage), ...(storage.anonymousData ?? [])].sort(),
       container: containerOf(stack, file.services[key] ?? {}, file.volumes),
+      ...(namedNetworks.length > 0 && { namedNetworks }),
       constraints,
       maxReplicasPerNode: placement.max_replicas_per_node ?? 0,
       reservations,

@@ -3,7 +3,7 @@ import { canonicalJson, sha256 } from '../../model/hash.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { pinOf, withoutPin, withPin } from '../../model/policy/pin.ts';
-import type { Problem } from '../../model/problem.ts';
+import { type Problem, refused } from '../../model/problem.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { StackService, Stacks } from '../stacks.ts';
@@ -20,7 +20,7 @@ import { type WorldService, worldService } from './workload.ts';
 import { nextId, type World, type WorldSwarm } from './world.ts';
 import type { ChangeCause } from './world-store.ts';
 
-/** Compose stacks in a simulated swarm. Images, networks, configs and secrets always exist. */
+/** Compose stacks in a simulated swarm. Images, external networks, configs and secrets always exist. */
 
 /** Run time of a task that exits on its own. */
 const TASK_RUN_TIME_MS = 5_000;
@@ -44,10 +44,15 @@ export function createStacks({ owner, worlds, hasActiveServices = false }: Simul
     });
 
   return {
-    deploy: (cluster, services, signal) =>
-      onSwarm(cluster, 'deploy', signal, (swarm, world) => {
-        for (const service of services) upsertService(world, swarm, service, hasActiveServices);
-      }),
+    async deploy(cluster, services, signal) {
+      let taken: string | undefined;
+      const result = await onSwarm(cluster, 'deploy', signal, (swarm, world) => {
+        [taken] = services.flatMap((service) => takenNetworksOf(service, swarm));
+        if (taken === undefined)
+          for (const service of services) upsertService(world, swarm, service, hasActiveServices);
+      });
+      return taken === undefined ? result : refused(`cannot create the network ${taken}: another stack has created it`);
+    },
     imageVariables: async (image) => ok(databaseImageOf(image)?.env ?? {}),
     unpin: (cluster, versions, signal) =>
       onSwarm(cluster, 'unpin-services', signal, (swarm) => {
@@ -80,9 +85,17 @@ export function createStacks({ owner, worlds, hasActiveServices = false }: Simul
   };
 }
 
+/** `docker stack deploy` finds a stack's networks by their label, so it fails to create one that another stack has. */
+const takenNetworksOf = ({ namedNetworks = [], labels }: StackService, { services }: WorldSwarm): readonly string[] =>
+  namedNetworks.filter((name) =>
+    services.some(
+      (other) => other.labels[STACK_LABEL] !== labels[STACK_LABEL] && other.stack?.namedNetworks?.includes(name),
+    ),
+  );
+
 /** Like `docker stack deploy`, this preserves `forceUpdate`. It recreates a service whose mode changes, which Docker refuses. */
 function upsertService(world: World, swarm: WorldSwarm, request: StackService, isActive: boolean): void {
-  const { rollsBack, failure, forceRestart, pinsFirst, seenVersion, ...rest } = request;
+  const { rollsBack, failure, forceRestart, pinsFirst, seenVersion, namedNetworks, ...rest } = request;
   const existing = swarm.services.find(({ name, mode }) => name === request.name && mode === request.mode);
   const isSubmitted = existing?.labels[LABEL.deployed] === request.labels[LABEL.deployed];
   if (seenVersion !== undefined && isSubmitted && existing?.version !== seenVersion) return;
@@ -96,6 +109,7 @@ function upsertService(world: World, swarm: WorldSwarm, request: StackService, i
     ...(isJob(request) && { jobMs: TASK_RUN_TIME_MS }),
     stack: {
       program,
+      ...(namedNetworks && { namedNetworks: [...namedNetworks] }),
       ...(isActive && { activeSince: existing?.stack?.activeSince ?? world.at }),
       ...(failure !== null && { failure }),
       ...((request.restart === 'none' || isOneShot(request)) && !isJob(request) && { endsAfterMs: TASK_RUN_TIME_MS }),

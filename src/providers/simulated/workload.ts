@@ -69,6 +69,8 @@ export function ownExitOf({ image = '' }: { readonly image?: string }) {
 interface WorldStackService {
   /** Identifies the task spec. Changing it replaces the tasks. */
   program: string;
+  /** See `StackService`. */
+  namedNetworks?: string[];
   /** When the service was first deployed. Set only with `hasActiveServices`. */
   activeSince?: number;
   /** Tasks exit successfully after this many ms. If undefined, they keep running. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { isPending } from '../../../src/operations/preview/planned.ts';
 import { aProject, specOf, WRITTEN } from '../support/compose-project.ts';
+import { aProjectWithController } from '../support/deploy-controller.ts';
 import { aReleasedTeam, composeWith, PRODUCTION_ENV, type Team } from '../support/team.ts';
 
 const DB = { image: 'postgres:17' };
@@ -56,6 +57,27 @@ describe('a name on a shared network', () => {
       code: 2,
       output: expect.stringMatching(/staging_db .* shop_db/),
     });
+  });
+});
+
+describe('a simulated swarm', () => {
+  it('lets only one stack create a network with a fixed name, which another can join as external', async () => {
+    const { put, reconcile, stack } = await aProjectWithController();
+    const fileWith = (more = '') => `services: {web: {image: web}}\nnetworks: {default: {name: sites${more}}}\n`;
+    const entries = [];
+    for (const name of ['shop', 'blog']) {
+      entries.push({ name, format: 'Compose', compose: [`stacks/${name}.yaml`] });
+      const spec = `${specOf('demo')}  stacks: ${JSON.stringify(entries)}\n`;
+      await put('clusters', { 'prod.yaml': spec, [`stacks/${name}.yaml`]: fileWith() });
+      await reconcile(20);
+    }
+    expect([stack('shop')?.state, stack('blog')?.because]).toEqual([
+      'Healthy',
+      expect.stringContaining('network sites'),
+    ]);
+    await put('clusters', { 'stacks/blog.yaml': fileWith(', external: true') });
+    await reconcile(30);
+    expect(stack('blog')?.state).toBe('Healthy');
   });
 });
 
