@@ -58,9 +58,20 @@ export async function takeFirstBackup(request: FirstBackup, paths: Paths, contex
     const code = await pushCluster(name, { settings: { files: {}, descriptions: [] }, force: false }, paths, context);
     if (code !== EXIT.success) return code;
   }
-  const { target } = await nameTarget(name, { for: 'Ready', timeout: 0, specs: paths.specs }, paths, context);
+  const { target, nextSpecHash } = await nameTarget(
+    name,
+    { for: 'Ready', timeout: 0, specs: paths.specs },
+    paths,
+    context,
+  );
   const { result } = await pollTarget(
-    { name, target: { ...target, needsOnlySpec: true }, statusDir: paths.status, timeoutMs: APPLY_TIMEOUT_MS },
+    {
+      name,
+      target: { ...target, needsOnlySpec: true },
+      nextSpecHash,
+      statusDir: paths.status,
+      timeoutMs: APPLY_TIMEOUT_MS,
+    },
     context,
   );
   if (result.kind !== 'done')

@@ -268,7 +268,7 @@ async function waitUntilReady(
   const target = hasOtherSpec ? ({ for: 'Ready', specHash: null, needsController: true } as const) : named.target;
   const clusters = [{ name, document: { spec, path: located.file.path } }];
   const code = await withStatusMirror({ clusters, hasOthers: false, needsCurrent: true }, paths, context, (statusDir) =>
-    waitFor({ name, target, statusDir, timeoutMs }, context),
+    waitFor({ ...named, target, statusDir, timeoutMs }, context),
   );
   if (code !== EXIT.success || spec.spec.managers.count === 1) return code;
   printStderr(context, 'Waiting until every manager runs the controller');

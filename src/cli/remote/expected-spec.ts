@@ -15,10 +15,11 @@ export async function readExpectedSpec(
   after: 'push' | 'lastRun',
   paths: Paths,
   context: CliContext,
+  reportedHash?: string,
 ): Promise<ExpectedSpec | null> {
   const { name, spec } = located.document;
   if (!name || !spec?.spec.controller || context.env.SKEP_INSTALLED) return null;
-  const reported = await reportedHashOf(name, paths);
+  const reported = reportedHash ?? (await reportedHashOf(name, paths));
   const hash = specHashOf(spec);
   const isWhole = (reported ?? hash) === hash && (await sentSpecHashOf(spec, paths)) === hash;
   if (isWhole || (await readController(paths.status))?.git) return null;
@@ -48,7 +49,7 @@ export async function followExpectedSpec(located: LocatedSpec, paths: Paths, con
   return async (reported: string): Promise<string | null> => {
     if (reported === known) return null;
     known = reported;
-    const expected = await readExpectedSpec(located, 'lastRun', paths, context);
+    const expected = await readExpectedSpec(located, 'lastRun', paths, context, reported);
     return specHashOf(expected?.located.document.spec ?? spec);
   };
 }

@@ -1,14 +1,22 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { waitUntilReady } from '../../../src/cli/aws/wait-ready.ts';
+import { pathsOf } from '../../../src/cli/files/paths.ts';
+import { INSTANCE_FILES } from '../../../src/install/aws/controller-state.ts';
+import type { Launcher } from '../../../src/install/aws/launcher.ts';
 import { routeFiles } from '../../../src/install/managers/routes.ts';
+import type { ClusterSpec } from '../../../src/model/cluster-spec/schema.ts';
 import { specHashOf } from '../../../src/model/desired.ts';
 import { layerDigest } from '../../../src/model/installed/file-set.ts';
 import { specIn } from '../../../src/spec-files/delivery/cluster-files.ts';
+import { findClusterSpec } from '../../../src/spec-files/find-spec.ts';
 import { gitIn } from '../../spec-files/delivery/support/git-origin.ts';
+import { aBackup } from '../support/backup-cli.ts';
 import { aRoute, createInstalledHarness, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
-import { aStatus, put } from '../support/status-builder.ts';
+import { anInitSite } from '../support/init-site.ts';
+import { aController, aStatus, put } from '../support/status-builder.ts';
 
-async function twoRepositories() {
+async function twoRepositories(settings = '') {
   const harness = await createInstalledHarness();
   const { run, dir, managers, output, context } = harness;
   Object.assign(context.env, { PATH: process.env.PATH });
@@ -19,9 +27,10 @@ async function twoRepositories() {
     await put(
       dir,
       `${name}/prod.yaml`,
-      specOf('prod', `${RUNS_ON}  stacks: [{name: ${name}, compose: [stacks/${name}.yaml]}]\n`),
+      specOf('prod', `${RUNS_ON}${settings}  stacks: [{name: ${name}, compose: [stacks/${name}.yaml]}]\n`),
     );
     await put(dir, `${name}/stacks/${name}.yaml`, 'services: {web: {image: web}}\n');
+    await put(dir, `${name}/backup.env`, 'RESTIC_PASSWORD=x');
     gitIn(join(dir, name))('init', '--quiet');
     gitIn(join(dir, name))('remote', 'add', 'origin', `file:///${name}`);
     expect(await run('push', '--specs', name, '--state', `${name}-state`), output()).toBe(0);
@@ -30,24 +39,31 @@ async function twoRepositories() {
   function reconcile(): void {
     const current = spec();
     const specHash = current ? specHashOf(current) : null;
-    managers.status = aStatus('prod', { specHash, observedSpecHash: specHash });
+    managers.status = aStatus('prod', {
+      specHash,
+      observedSpecHash: specHash,
+      ...(settings && { backups: [aBackup('shop_db')] }),
+    });
   }
   reconcile();
-  return { ...harness, spec, reconcile };
+  async function changeEntry(name: string): Promise<void> {
+    const entry = `{name: ${name}, compose: [stacks/${name}.yaml], timeout: 7m}`;
+    await put(dir, `${name}/prod.yaml`, specOf('prod', `${RUNS_ON}${settings}  stacks: [${entry}]\n`));
+    expect(await run('push', '--specs', name, '--state', `${name}-state`), output()).toBe(0);
+    reconcile();
+  }
+  return { ...harness, spec, changeEntry };
 }
 
 it.each([
   ['blog', 0],
   ['shop', 1],
 ])('a wait in shop, during which %s changes its entry, exits with %i', async (name, code) => {
-  const { run, dir, clock, output, reconcile } = await twoRepositories();
+  const { run, clock, output, changeEntry } = await twoRepositories();
   const waiting = run('wait', 'prod', '--well-for', '12s', '--specs', 'shop', '--state', 'shop-state');
   await expect.poll(output, { timeout: 30_000 }).toContain('must remain so');
   await clock.settle();
-  const entry = `{name: ${name}, compose: [stacks/${name}.yaml], timeout: 7m}`;
-  await put(dir, `${name}/prod.yaml`, specOf('prod', `${RUNS_ON}  stacks: [${entry}]\n`));
-  expect(await run('push', '--specs', name, '--state', `${name}-state`), output()).toBe(0);
-  reconcile();
+  await changeEntry(name);
   await clock.step(20_000);
   expect(await waiting, output()).toBe(code);
 });
@@ -62,4 +78,57 @@ it("a repository with only its own entry waits for the merged spec, and is asked
   expect([await run('push', '--force', '--specs', 'shop'), spec()]).toEqual([1, merged]);
   Object.assign(context, { isStdinTTY: false });
   expect([await run('push', '--force', '--specs', 'shop'), spec()?.spec.stacks?.length]).toEqual([0, 1]);
+});
+
+it('a first backup starts although another repository changes its entry during the wait', async () => {
+  const to = 'rest:https://backup.example.test/';
+  const { run, clock, output, managers, changeEntry } = await twoRepositories(
+    `  backups: {to: "${to}", env: backup.env}\n`,
+  );
+  managers.status = aStatus('prod', { specHash: 'earlier', observedSpecHash: 'earlier' });
+  const waiting = run('backup', 'prod', '--to', to, '--specs', 'shop', '--state', 'shop-state');
+  await expect.poll(output).toContain('has not seen');
+  await changeEntry('blog');
+  await clock.step(400_000);
+  expect(await waiting, output()).toBe(0);
+});
+
+it("the wait for a controller on AWS accepts another repository's later change", async () => {
+  const { context, clock, managers, changeEntry } = await twoRepositories();
+  await changeEntry('blog');
+  const table: Record<string, object> = {
+    [INSTANCE_FILES.leader]: { instance: 'i-1', files: 1 },
+    'status/_controller.json': aController(),
+    'status/prod.json': managers.status,
+  };
+  const account = {
+    now: clock.now,
+    table: () => ({ readFile: async (_: string, path: string) => JSON.stringify(table[path]) }),
+    stack: async () => ({ status: 'UPDATE_COMPLETE', outputs: { Bucket: 'files' } }),
+    bucket: () => ({ read: async () => ({ text: JSON.stringify(managers.fileSet), etag: '1' }) }),
+    stacks: async () => new Map(),
+    groups: async () => [],
+  };
+  const paths = pathsOf({ specs: 'shop', state: 'shop-state' }, context);
+  const launcher = { ...context, cluster: 'prod', account, paths, report() {} } as unknown as Launcher;
+  const spec = (await findClusterSpec('prod', paths)).document.spec as ClusterSpec;
+  await expect(waitUntilReady(spec, 0, launcher)).resolves.toBeUndefined();
+  table['status/prod.json'] = aStatus('prod', { specHash: 'earlier', observedSpecHash: 'earlier' });
+  await expect(waitUntilReady(spec, 0, launcher)).rejects.toThrow('is not Ready');
+});
+
+it('skep init adds a server although another repository adds its entry during the wait', async () => {
+  const { run, type, dir, clock, context, world, output, localSpec } = await anInitSite(['s1']);
+  Object.assign(context.env, { PATH: process.env.PATH });
+  world.status = { specHash: 'earlier', observedSpecHash: 'earlier' };
+  const waiting = type('init s2 --timeout 20s', 'yes');
+  await expect.poll(output).toContain('has not seen');
+  await put(dir, 'blog/prod.yaml', `${await localSpec()}  stacks: [{name: blog, compose: [stacks/blog.yaml]}]\n`);
+  await put(dir, 'blog/stacks/blog.yaml', 'services: {web: {image: web}}\n');
+  gitIn(join(dir, 'blog'))('init', '--quiet');
+  gitIn(join(dir, 'blog'))('remote', 'add', 'origin', 'file:///blog');
+  expect(await run('push', '--specs', 'blog', '--state', 'blog-state'), output()).toBe(0);
+  world.status = {};
+  await clock.step(30_000);
+  expect(await waiting, output()).toBe(0);
 });
