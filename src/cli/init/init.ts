@@ -85,7 +85,14 @@ export async function init(request: InitRequest, options: InitOptions, paths: Pa
   const isOnlyCluster = allLocatedSpecs(await readSpecDirectory(paths.specs)).length === 1;
   return withServers(name, paths, context, async (opened) => {
     if (replacement && run.plan.successor) {
-      const summary = await finishReplacement(opened, replacement, run.plan.successor, options.timeoutMs, context);
+      const summary = await finishReplacement(
+        opened,
+        replacement,
+        run.plan.successor,
+        options.timeoutMs,
+        run.paths,
+        context,
+      );
       print(context, [...summary, ...(await describeFirewalls(run, opened))].map(printable));
       return EXIT.success;
     }

@@ -3,9 +3,9 @@ import { CliError } from '../../base/exit.ts';
 import { findCopies } from '../../install/managers/find-copies.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
-import { specHashOf } from '../../model/desired.ts';
 import { isPublic } from '../../model/hosts/public-address.ts';
 import { MANAGERS } from '../../model/ids.ts';
+import type { Paths } from '../../model/paths.ts';
 import { routesOf } from '../../model/sites/route.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -16,6 +16,7 @@ import type { InitRun } from '../../operations/init/steps.ts';
 import { describeNodeLosses } from '../../report/node-loss.ts';
 import { printable } from '../../report/printable.ts';
 import { span, timeOfDay } from '../../report/time.ts';
+import { sentSpecHashOf } from '../../spec-files/delivery/parts/last-merge.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { waitForControllers } from '../install/install.ts';
@@ -103,11 +104,12 @@ export async function finishReplacement(
   { name: lost, unreachable }: Replacement,
   successor: PlacedServer,
   timeoutMs: number,
+  paths: Paths,
   context: CliContext,
 ): Promise<readonly string[]> {
   const { cluster, spec, located } = opened;
   const reachable = { ...opened, machines: opened.machines.filter(({ name }) => !unreachable.includes(name)) };
-  const status = await waitForNode(reachable, lost, successor, timeoutMs, context);
+  const status = await waitForNode(reachable, lost, successor, timeoutMs, paths, context);
   const isManager = opened.machines.some(({ name, pool }) => name === successor.name && pool === MANAGERS);
   if (isManager) {
     printStderr(context, 'Waiting until every manager runs the controller');
@@ -136,11 +138,12 @@ async function waitForNode(
   lost: string,
   successor: PlacedServer,
   timeoutMs: number,
+  paths: Paths,
   context: CliContext,
 ): Promise<ClusterStatus> {
   const { clock, signal } = context;
   const { cluster, spec } = opened;
-  const target = { lost, successor, specHash: specHashOf(spec) };
+  const target = { lost, successor, specHash: await sentSpecHashOf(spec, paths) };
   const deadline = clock.monotonic() + timeoutMs;
   const shouldPrint = createProgressFilter();
   for (;;) {

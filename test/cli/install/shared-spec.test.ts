@@ -117,18 +117,36 @@ it("the wait for a controller on AWS accepts another repository's later change",
   await expect(waitUntilReady(spec, 0, launcher)).rejects.toThrow('is not Ready');
 });
 
-it('skep init adds a server although another repository adds its entry during the wait', async () => {
-  const { run, type, dir, clock, context, world, output, localSpec } = await anInitSite(['s1']);
+async function pushBlog({ run, dir, context, output, localSpec }: Awaited<ReturnType<typeof anInitSite>>) {
   Object.assign(context.env, { PATH: process.env.PATH });
-  world.status = { specHash: 'earlier', observedSpecHash: 'earlier' };
-  const waiting = type('init s2 --timeout 20s', 'yes');
-  await expect.poll(output).toContain('has not seen');
   await put(dir, 'blog/prod.yaml', `${await localSpec()}  stacks: [{name: blog, compose: [stacks/blog.yaml]}]\n`);
   await put(dir, 'blog/stacks/blog.yaml', 'services: {web: {image: web}}\n');
   gitIn(join(dir, 'blog'))('init', '--quiet');
   gitIn(join(dir, 'blog'))('remote', 'add', 'origin', 'file:///blog');
   expect(await run('push', '--specs', 'blog', '--state', 'blog-state'), output()).toBe(0);
+}
+
+it('skep init adds a server although another repository adds its entry during the wait', async () => {
+  const site = await anInitSite(['s1']);
+  const { type, clock, world, output } = site;
+  world.status = { specHash: 'earlier', observedSpecHash: 'earlier' };
+  const waiting = type('init s2 --timeout 20s', 'yes');
+  await expect.poll(output).toContain('has not seen');
+  await pushBlog(site);
   world.status = {};
   await clock.step(30_000);
   expect(await waiting, output()).toBe(0);
+});
+
+it('skep init --replace reports why the new node is missing, once the controller has the merged spec', async () => {
+  const site = await anInitSite(['s1'], ['s2']);
+  await pushBlog(site);
+  site.serverAt('s2').failure = 'no-answer';
+  Object.assign(site.world.members[1] ?? {}, { state: 'down' });
+  site.world.status = { nodes: [] };
+  const waiting = site.type('init s4 --replace s2 --timeout 1s', 'yes');
+  await expect.poll(() => site.world.changes.join()).toContain('authorize on s4,push');
+  await site.clock.step(30_000);
+  expect([await waiting, site.output()]).toEqual([1, expect.stringContaining('is not complete')]);
+  expect(site.output()).not.toContain('has not seen');
 });
