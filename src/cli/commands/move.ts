@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
+import { withReportedDirectories } from '../../model/data/volatile-data.ts';
 import { type AddCommand, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
@@ -79,7 +80,7 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         const { recordedCopies } = await import('../../model/data/legacy-volumes.ts');
         const { describeDisplacement, withDisplacements } = await import('../../model/data/volume-locations.ts');
         const current = withDisplacements(swarm.value, recordedCopies(record, swarm.value.services));
-        const movable = mayMove(service, node, current, record.backups);
+        const movable = mayMove(service, node, withReportedDirectories(current, record.backups));
         if (!movable.ok) throw badInput(movable.problem);
         const { from, sources, replicas } = movable.value;
         const names = servicesInMove(movable.value);

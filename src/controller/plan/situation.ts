@@ -1,6 +1,7 @@
 import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import type { ObservedData } from '../../model/data/data-work.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
+import { withReportedDirectories } from '../../model/data/volatile-data.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { VolumeCopy } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
@@ -105,7 +106,8 @@ export function situationOf(
   facts: PlanFacts,
   hasSpec: boolean,
 ): Situation {
-  const listedSwarm = swarmResult.ok ? swarmResult.value : null;
+  const listedSwarm =
+    swarmResult.ok && swarmResult.value ? withReportedDirectories(swarmResult.value, record.backups) : null;
   const copies = recordedCopies(record, listedSwarm?.services);
   const afterMoves = withoutEmptiedVolumes(observedInfrastructure, listedSwarm, copies);
   const infrastructure = withoutRestoredData(afterMoves, listedSwarm, copies);

@@ -2,6 +2,8 @@ import { SKEP } from '../commands.ts';
 import type { NextStep } from '../diagnosis.ts';
 import { LABEL } from '../swarm/labels.ts';
 import { isDiscarded } from '../swarm/local-data-item.ts';
+import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
+import type { BackupsRecord } from './backups.ts';
 import { databaseImageOf } from './database-image.ts';
 import type { StorageFacts } from './storage.ts';
 
@@ -18,6 +20,22 @@ export const volatileDataOf = (
   mode.endsWith('-job') || labels[LABEL.database] === 'client' || isDiscarded(labels)
     ? undefined
     : (volatileDirectory ?? reported);
+
+/** Whether the database has a named volume or bind mount at exactly this directory. */
+export const mountsDirectory = ({ database }: ServiceView, directory: string | undefined): boolean =>
+  Object.values(database?.targets ?? {}).some((target) => target.replace(/\/+$/, '') === directory);
+
+/** The swarm with each volatile directory that only a service's last backup has revealed, unless it has been mounted since. */
+export function withReportedDirectories(swarm: SwarmView, backups: BackupsRecord | undefined): SwarmView {
+  if (!Object.values(backups?.services ?? {}).some(({ volatileDirectory }) => volatileDirectory)) return swarm;
+  const services = swarm.services.map((service) => {
+    const { volatileDirectory } = backups?.services[service.name] ?? {};
+    return volatileDirectory && !mountsDirectory(service, volatileDirectory)
+      ? { volatileDirectory, ...service }
+      : service;
+  });
+  return { ...swarm, services };
+}
 
 /** Why skep must not replace the service's task, with the edit that keeps the data. Null if it has no volatile data. */
 export function reasonVolatile(service: StorageFacts & { readonly name: string }, reported?: string): string | null {

@@ -3,6 +3,7 @@ import { isDiskMissing } from '../../../model/data/data-disks.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
 import { defaultSnapshot, isRestorable, type Snapshot, volumesOf } from '../../../model/data/snapshot.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
+import { mountsDirectory } from '../../../model/data/volatile-data.ts';
 import { copiesOfSources, isBind, isCurrent, isTemplate } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { type DeclaredStack, type DesiredService, STACK_LABEL } from '../../../model/stack.ts';
@@ -89,9 +90,7 @@ export function withAwaitedData(
 ): ServiceBackupRecord {
   // The data of an anonymous volume does not follow when a named volume takes its place.
   const { volatileDirectory, ...withoutVolatileDirectory } = recorded;
-  const hasNewVolume = Object.values(service.database?.targets ?? {}).some(
-    (target) => target.replace(/\/+$/, '') === volatileDirectory,
-  );
+  const hasNewVolume = mountsDirectory(service, volatileDirectory);
   const entry: ServiceBackupRecord = hasNewVolume ? withoutVolatileDirectory : recorded;
   const lastGood = lastGoodOf(entry);
   const isDisposable = situation.desired.spec.spec.backups?.restoreBeforeStart === false;

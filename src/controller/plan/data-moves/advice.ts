@@ -66,7 +66,7 @@ function manualMoveAdvice(
     (service) =>
       items.some(({ name }) => service.localData.includes(name)) &&
       hostnameOfService(service, swarm) === node.member?.hostname &&
-      (reasonUnmovable(service, service) ?? volatileReasonAmong([service], record.backups)) === null,
+      (reasonUnmovable(service, service) ?? volatileReasonAmong([service])) === null,
   );
   const candidates = nodes
     .filter((other) => isAvailable(other) && other.pool && other.member && acceptsTasks(other.member))

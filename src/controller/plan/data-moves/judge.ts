@@ -98,7 +98,7 @@ function nodeObstaclesOf(
     !machine.localData && 'its engine has not listed its volumes',
     target.platform.arch !== member.platform.arch &&
       `${target.hostname} has the architecture ${target.platform.arch}, and the data was written on ${member.platform.arch}`,
-    volatileReasonAmong(running, record.backups),
+    volatileReasonAmong(running),
   ].filter((obstacle) => typeof obstacle === 'string');
 }
 

@@ -220,7 +220,7 @@ export function drainSafetyHold(
   }: Omit<DrainRequest, 'now' | 'term' | 'why' | 'isUrgent'>,
 ): Hold | null {
   const what = `${intent} ${member.hostname}`;
-  const volatileHold = comesBack && volatileDataHold(cluster, { machine, member }, swarm, what);
+  const volatileHold = volatileDataHold(cluster, { machine, member }, swarm, what, comesBack);
   if (volatileHold && pool.localData === 'Protect') return volatileHold;
   const dataHold = comesBack
     ? leftBehindHold(cluster, { machine, member }, swarm, what)

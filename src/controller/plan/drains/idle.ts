@@ -5,6 +5,7 @@ import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-
 import { sortByRemovalOrder } from '../leaving-nodes.ts';
 import { holdLabelOf, isAdmitted, isLeaving, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
+import { volatileDataHold } from './left-behind.ts';
 import { localDataHold } from './local-data.ts';
 import {
   acceptsTasks,
@@ -105,7 +106,11 @@ function reasonCannotRemove(
 ) {
   if (holdLabelOf(member) !== null) return `${machine.id} has the label skep.hold`;
   if (machine.standby) return `${machine.id} is in Standby`;
-  const dataHold = pool.localData === 'Protect' ? localDataHold(cluster, { machine, member }, swarm, 'remove') : null;
+  const dataHold =
+    pool.localData === 'Protect'
+      ? (localDataHold(cluster, { machine, member }, swarm, 'remove') ??
+        volatileDataHold(cluster, { machine, member }, swarm, 'remove'))
+      : null;
   if (dataHold)
     return `${machine.id} is retained, because ${dataHold.why} (to discard the data: ${REMEDIATION_COMMANDS.discardNodeData(cluster, member.hostname)})`;
   const stopped = permanentlyStoppedByDrain(member, swarm);

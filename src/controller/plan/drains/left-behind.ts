@@ -112,24 +112,26 @@ export function leftBehindHold(
  * The hold on draining a node that runs a database on an anonymous volume, which Docker deletes with the task. Pinning
  * the service does not help. Null if the node runs none.
  * @param what the held action
+ * @param comesBack true if the node returns to service. Only then do global services count
  */
 export function volatileDataHold(
   cluster: string,
-  { machine, member }: { readonly machine: Machine; readonly member: Member },
+  { machine, member }: { readonly machine: Machine | null; readonly member: Member },
   swarm: SwarmView,
   what: string,
+  comesBack = false,
 ): Hold | null {
   if (isDiscarded(member.labels)) return null;
   const running = tasksOn(member.id, swarm).filter(
     ({ desired, state }) => desired === 'running' && state === 'running',
   );
   for (const service of swarm.services) {
-    const directory = volatileDataOf(service);
+    const directory = comesBack || hasProtectedData(service) ? volatileDataOf(service) : undefined;
     if (directory === undefined || !running.some(({ serviceId }) => serviceId === service.id)) continue;
     return {
       reason: 'LocalDataHeld',
       what,
-      machine: machine.id,
+      ...(machine && { machine: machine.id }),
       why: `service ${service.name} would restart with an empty database, because ${directory} is on no named volume`,
       ...clearedBy(
         volatileDataAdvice(cluster, service, directory),

@@ -7,7 +7,7 @@ import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import type { Node } from '../nodes.ts';
 import type { SetNode } from '../set-node.ts';
-import { leftBehindHold } from './left-behind.ts';
+import { leftBehindHold, volatileDataHold } from './left-behind.ts';
 import { acceptsTasks, drainModeOf, occupiesNode, tasksOn } from './placement.ts';
 
 interface BlockedSteps {
@@ -67,7 +67,10 @@ function stepsLosingData(
     const what = `${isDrained ? 'drain' : 'change the labels of'} ${step.hostname}`;
     const node = { machine, member };
     // These steps do not wait for jobs to finish, so jobs are checked too.
-    const hold = leftBehindHold(cluster, node, view, what) ?? leftBehindHold(cluster, node, view, what, 'complete');
+    const hold =
+      volatileDataHold(cluster, node, view, what) ??
+      leftBehindHold(cluster, node, view, what) ??
+      leftBehindHold(cluster, node, view, what, 'complete');
     return hold ? [{ step, hold }] : [];
   });
   return { held: new Set(blocked.map(({ step }) => step)), holds: blocked.map(({ hold }) => hold) };

@@ -1,5 +1,4 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
-import type { BackupsRecord } from '../../../model/data/backups.ts';
 import type { Move } from '../../../model/data/move.ts';
 import { reasonUnmovable } from '../../../model/data/unmovable.ts';
 import { reasonVolatile } from '../../../model/data/volatile-data.ts';
@@ -17,12 +16,7 @@ export type Movable = Pick<Move, 'service' | 'from' | 'to' | 'sources' | 'replic
  * Checks whether skep can move a service and its data to the node `destination`. Returns what would move, including the
  * services that share its volumes, or else the reason as a message for the user.
  */
-export function mayMove(
-  name: string,
-  destination: string,
-  swarm: SwarmView,
-  backups?: BackupsRecord,
-): Result<Movable, string> {
+export function mayMove(name: string, destination: string, swarm: SwarmView): Result<Movable, string> {
   const service = swarm.services.find((candidate) => candidate.name === name);
   if (!service) {
     const serviceNames = swarm.services
@@ -30,7 +24,7 @@ export function mayMove(
       .map((candidate) => candidate.name);
     return fail(`service ${name} not found (services with local data: ${serviceNames.join(', ') || 'none'})`);
   }
-  const ownVolatileReason = volatileReasonAmong([service], backups);
+  const ownVolatileReason = volatileReasonAmong([service]);
   if (ownVolatileReason !== null) return fail(ownVolatileReason);
   if (service.localData.length === 0 || isDiscarded(service.labels))
     return fail(
@@ -42,7 +36,7 @@ export function mayMove(
   const group = users.filter((user) => !isJob(user));
   const unmovableReason =
     users.map((groupMember) => reasonUnmovable(groupMember, service)).find((reason) => reason !== null) ??
-    volatileReasonAmong(group, backups);
+    volatileReasonAmong(group);
   if (unmovableReason) return fail(unmovableReason);
   const from = hostnameOfService(service, swarm);
   if (from === null)
@@ -65,13 +59,8 @@ export function mayMove(
 }
 
 /** Why stopping one of these services would empty its database. Null if it would not. */
-export const volatileReasonAmong = (
-  services: readonly ServiceView[],
-  backups: BackupsRecord | undefined,
-): string | null =>
-  services
-    .map((service) => reasonVolatile(service, backups?.services[service.name]?.volatileDirectory))
-    .find(Boolean) ?? null;
+export const volatileReasonAmong = (services: readonly ServiceView[]): string | null =>
+  services.map((service) => reasonVolatile(service)).find(Boolean) ?? null;
 
 /** A service and all services that share its volumes, directly or indirectly. */
 export function servicesSharingVolumes(service: ServiceView, swarm: SwarmView): readonly ServiceView[] {

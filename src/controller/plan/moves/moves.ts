@@ -102,10 +102,10 @@ export function startRolloutMove(order: Extract<MoveOrder, { kind: 'start' }>, s
   return { ...startMove({ ...order, at: situation.now }, situation), rollout: { lastRequest } };
 }
 
-/** As `mayMove`, with what only the controller knows: the last backups, and the constraints in the compose files. */
+/** As `mayMove`, with what only the controller knows: the constraints in the compose files. */
 export function checkMove(service: string, to: string, situation: LiveSituation): ReturnType<typeof mayMove> {
-  const { swarm, record } = situation;
-  const movable = mayMove(service, to, swarm, record.backups);
+  const { swarm } = situation;
+  const movable = mayMove(service, to, swarm);
   if (!movable.ok) return movable;
   const jobs = jobsInMove(movable.value, swarm).map(({ name }) => name);
   const conflict = composeConstraintConflict([...servicesInMove(movable.value), ...jobs], to, situation);
@@ -227,7 +227,7 @@ function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
 /** Collects what `planMove` needs from the swarm: the moving services, their tasks, and any reason not to continue. */
 function observeMove(
   move: Move,
-  { swarm, now, record }: LiveSituation,
+  { swarm, now }: LiveSituation,
   result: MoveObservation['result'],
 ): MoveObservation {
   const names = servicesInMove(move);
@@ -251,7 +251,7 @@ function observeMove(
       reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ??
       newVolumeUser(move, swarm) ??
       runningJob(move, swarm) ??
-      volatileReasonAmong(movingServices, record.backups),
+      volatileReasonAmong(movingServices),
   };
 }
 

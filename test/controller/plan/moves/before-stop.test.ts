@@ -4,6 +4,7 @@ import { reasonCannotStop } from '../../../../src/controller/plan/backups/method
 import { mayMove } from '../../../../src/controller/plan/moves/may-move.ts';
 import { isUneven } from '../../../../src/controller/plan/services/rebalance.ts';
 import type { ObservedImageCheck } from '../../../../src/model/data/image-check.ts';
+import { withReportedDirectories } from '../../../../src/model/data/volatile-data.ts';
 import { aService, aTask, START } from '../../../support/planner/builders.ts';
 import { aSituation } from '../../../support/planner/worlds.ts';
 import { BACKUPS, COPIED, decide, W1, W2, withDatabase, withMove, withSwarm } from './move-world.ts';
@@ -16,7 +17,7 @@ describe('a database on an anonymous volume', () => {
 
   it('S29: is not moved, whether its mounts or its last backup show that', () => {
     for (const world of [withDatabase(CLUSTER, W1, volatile), withDatabase(CLUSTER, W1, {}, volatile)]) {
-      expect(mayMove('shop_db', W2, world.swarm, world.record.backups)).toEqual(fail(why));
+      expect(mayMove('shop_db', W2, withReportedDirectories(world.swarm, world.record.backups))).toEqual(fail(why));
       expect(decide(withMove(world), { data: COPIED }).record.backups?.move).toMatchObject({ phase: 'tidy', why });
     }
   });
