@@ -110,8 +110,8 @@ function noSurvivorRefusal(
   }
   const othersPlan = planOtherManagers(view, { declaredLost });
   if ('refusal' in othersPlan) return othersPlan;
-  const alternatives =
-    '--from FILE restores a backup, and --start-over creates a new swarm with none of the current state';
+  const restore = traitsOf(view.record.spec).hasDiskAccess ? '--from FILE restores a backup, and ' : '';
+  const alternatives = `${restore}--start-over creates a new swarm with none of the current state`;
   const stopped = othersPlan.removes.filter((id) => !declaredLost.includes(id));
   const previouslyLost = lostManagersIn(view.record).flatMap(({ machine }) =>
     declaredLost.includes(machine) ? [] : [machine],
