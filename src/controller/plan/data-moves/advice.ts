@@ -1,3 +1,4 @@
+import { nodeNamed } from '../data/users.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { servicesInMove } from '../../../model/data/move.ts';
 import { reasonUnmovable } from '../../../model/data/unmovable.ts';
@@ -38,6 +39,8 @@ export function moveAdvice(node: Node, held: readonly string[], situation: LiveS
   const backups = needsBackups ? safestFirst(backupsAdvice(situation)) : [];
   if (!pool || machine.leaving || !isOutdatedNode(node, situation) || usesExistingMachines(desired.spec.spec.provider))
     return [...backups, ...steps];
+  const reunion = reunionAdvice(node, situation);
+  if (reunion.length > 0) return [...backups, ...reunion];
   const isEligible = judgeNode(node, situation).obstacles.length === 0;
   const alternative = prefixed('or ', safestFirst(...steps));
   if (pool.rollout.moveData)
@@ -52,6 +55,31 @@ export function moveAdvice(node: Node, held: readonly string[], situation: LiveS
     SKEP.update(record.cluster, `spec.${hasOwnSetting ? `workers.${pool.name}.` : ''}rollout.moveData`, true),
   );
   return [...backups, optIn, ...(hasMoves ? alternative : [])];
+}
+
+/**
+ * The moves back for a node whose data had moved in part when the machine spec changed again. Both nodes are then
+ * outdated, and a third one would exceed the pool's surge. The rollout starts over once one of them is empty.
+ */
+function reunionAdvice(node: Node, situation: LiveSituation): readonly Advice[] {
+  const { record, swarm, nodes } = situation;
+  const { pool, member } = node;
+  const move = record.rollout?.moves?.findLast(
+    ({ from, to, why }) => why === undefined && [from, to].includes(member?.hostname ?? ''),
+  );
+  if (!move || !pool || nodes.filter((other) => other.pool === pool).length <= pool.count) return [];
+  const [source, destination] = [move.from, move.to].map((hostname) => nodeNamed(hostname, situation));
+  if (!source || !destination) return [];
+  if (![source, destination].every((one) => isOutdatedNode(one, situation) && dataToMoveOn(one, situation).length > 0)) return [];
+  const moved = swarm.services.filter((service) => hostnameOfService(service, swarm) === move.to);
+  return findDestinations(moved, [source], destination, situation)
+    .moves.slice(0, MAX_LISTED_MOVES)
+    .map(({ service, to }, i) =>
+      commandStep(
+        i === 0 ? `${move.to} is now outdated too, so move its data back, and the rollout continues with a new node: ` : 'and ',
+        SKEP.move(record.cluster, service, to),
+      ),
+    );
 }
 
 /** `skep move` is offered only with a node that can take the service, and that stays. */

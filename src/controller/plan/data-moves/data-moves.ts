@@ -13,7 +13,7 @@ import { type LiveSituation, merge, operatorHold, type PartialPlan } from '../si
 import { type Attempt, attemptHold, withAttempt } from './attempts.ts';
 import { forecastSteps } from './forecast-step.ts';
 import { dataToMoveOn, judgeNode, servicesOfGroups } from './judge.ts';
-import { changeInProgress, healthProblemsOf, urgentWork } from './readiness.ts';
+import { changeInProgress, healthProblemsOf, protectionProblemsOf, urgentWork } from './readiness.ts';
 import { dataWait, moveWait, type SourceReports, verificationReport } from './report.ts';
 import { superviseMove } from './supervise.ts';
 
@@ -185,7 +185,7 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
   }
   if (!gate.open) return { waits: gate.wait ? [gate.wait] : [] };
   const services = servicesOfGroups(groups, swarm);
-  const problems = healthProblemsOf(node, services, situation);
+  const problems = [...healthProblemsOf(node, services, situation), ...protectionProblemsOf(node, destination, situation)];
   const isPatient = !facts.isForecast && now < turn.rollout.since + pool.health.unhealthyAfterMs;
   if (problems.length > 0) return isPatient ? waitFor(node, problems.join('; ')) : blockedBy(problems);
   const urgent = urgentWork(services, situation);

@@ -5,7 +5,7 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { backupMethodOf } from '../backups/method.ts';
 import { isStoppedBySkep } from '../backups/missing-data.ts';
 import { oncePerSituation } from '../data/users.ts';
-import { stackProblemOf } from '../data/verification.ts';
+import { protectionProblemOf, stackProblemOf } from '../data/verification.ts';
 import { isAvailable, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { planStacks } from '../stacks/stacks.ts';
@@ -60,4 +60,14 @@ export function healthProblemsOf(
     stack ? `stack ${stack.name} is ${stack.state}` : stackProblemOf(services, situation),
     ...withoutBackup.map(({ name }) => `the last backup of ${name} is missing or not good`),
   ].filter((problem) => typeof problem === 'string');
+}
+
+/**
+ * A move is verified only once its destination is protected, and the source shows whether skep can protect instances.
+ * After the launch, an instance that could not be read does not count, because one failed read would cost the new node.
+ */
+export function protectionProblemsOf(source: Node, destination: Node | undefined, situation: LiveSituation): readonly string[] {
+  if (!source.machine.instance && (destination || situation.facts.isForecast)) return [];
+  const problem = protectionProblemOf(source, situation);
+  return problem === null ? [] : [problem];
 }

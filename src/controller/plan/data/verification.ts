@@ -147,16 +147,23 @@ function taskDigestOf(group: readonly ServiceView[], node: Node | undefined, { s
 function destinationProblemOf(
   hostname: string,
   node: Node | undefined,
-  { swarm, desired }: LiveSituation,
+  situation: LiveSituation,
 ): string | null {
-  if (swarm.members.some(({ state }) => state === 'unknown')) return 'the swarm does not list all its nodes yet';
+  if (situation.swarm.members.some(({ state }) => state === 'unknown')) return 'the swarm does not list all its nodes yet';
   if (node?.member?.state !== 'ready' || node.machine.engine === null) return `${hostname} is not ready`;
   if (node.machine.leaving) return `${hostname} is being terminated`;
   // skep does not protect such a node.
   if (discardsData(node)) return null;
-  const { instance } = node.machine;
-  const isUnprotected = instance ? instance.protection && instance.protection.state !== 'on' : desired.spec.spec.aws;
-  return isUnprotected ? `the termination protection of ${hostname} is not confirmed` : null;
+  return protectionProblemOf(node, situation);
+}
+
+/** Null if EC2 confirms the node's termination protection, or skep does not protect such a machine. */
+export function protectionProblemOf({ machine: { id, instance } }: Node, { desired }: LiveSituation): string | null {
+  const { aws } = desired.spec.spec;
+  const { protection } = instance ?? {};
+  const isUnconfirmed = instance ? protection && protection.state !== 'on' : aws && !aws.template;
+  const cause = instance ? (protection?.error ?? 'it is not on') : 'skep could not read the instance in EC2';
+  return isUnconfirmed ? `the termination protection of ${id} is not confirmed: ${cause}` : null;
 }
 
 /**

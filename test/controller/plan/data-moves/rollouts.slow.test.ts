@@ -1,3 +1,5 @@
+import { runAdvice } from '../../../support/run-advice.ts';
+import { SKEP } from '../../../../src/model/commands.ts';
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
 import { createStacks } from '../../../../src/controller/stacks/stacks.ts';
@@ -192,6 +194,21 @@ describe('a rollout with moveData', () => {
       ['shop_uploads', 'shop_uploads'],
       [],
     ]);
+  });
+
+  it.each([0, 1])('finishes after the advised move back, if a third spec follows a partial move, with %d workers', async (workers) => {
+    const shop = await aShop({ ...DATABASE, web: app('uploads', labelled(FILES)) }, workers);
+    const old = shop.first.find((id) => id.includes(workers > 0 ? 'web' : 'managers')) ?? '';
+    shop.commit('second');
+    await shop.untilPhase('over');
+    shop.commit('third');
+    const [hold] = await shop.untilHeld();
+    await runAdvice(hold?.nextSteps?.slice(0, 1) ?? [], SKEP.move('demo', 'shop_web', old), async () =>
+      shop.ask('move', { service: 'shop_web', to: old, limitMs: 60_000 }),
+    );
+    await shop.untilReady();
+    expect(shop.moved()).toEqual(['shop_uploads', 'shop_uploads', 'shop_uploads', 'shop_rows']);
+    expect([shop.seen.machines.size, shop.machines().length]).toEqual([workers + 3, workers + 1]);
   });
 
   it('gives way to a release without downtime, and starts again after its watch', async () => {
