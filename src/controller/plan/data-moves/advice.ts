@@ -1,4 +1,3 @@
-import { nodeNamed } from '../data/users.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { servicesInMove } from '../../../model/data/move.ts';
 import { reasonUnmovable } from '../../../model/data/unmovable.ts';
@@ -6,6 +5,7 @@ import { type Advice, commandStep, prefixed, safestFirst } from '../../../model/
 import { isOutdated } from '../../../model/machine-hash.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { nodeNamed } from '../data/users.ts';
 import { acceptsTasks } from '../drains/placement.ts';
 import { hostnameOfService, type Movable, volatileReasonAmong } from '../moves/may-move.ts';
 import { checkMove } from '../moves/moves.ts';
@@ -70,13 +70,16 @@ function reunionAdvice(node: Node, situation: LiveSituation): readonly Advice[] 
   if (!move || !pool || nodes.filter((other) => other.pool === pool).length <= pool.count) return [];
   const [source, destination] = [move.from, move.to].map((hostname) => nodeNamed(hostname, situation));
   if (!source || !destination) return [];
-  if (![source, destination].every((one) => isOutdatedNode(one, situation) && dataToMoveOn(one, situation).length > 0)) return [];
+  if (![source, destination].every((one) => isOutdatedNode(one, situation) && dataToMoveOn(one, situation).length > 0))
+    return [];
   const moved = swarm.services.filter((service) => hostnameOfService(service, swarm) === move.to);
   return findDestinations(moved, [source], destination, situation)
     .moves.slice(0, MAX_LISTED_MOVES)
     .map(({ service, to }, i) =>
       commandStep(
-        i === 0 ? `${move.to} is now outdated too, so move its data back, and the rollout continues with a new node: ` : 'and ',
+        i === 0
+          ? `${move.to} is now outdated too, so move its data back, and the rollout continues with a new node: `
+          : 'and ',
         SKEP.move(record.cluster, service, to),
       ),
     );

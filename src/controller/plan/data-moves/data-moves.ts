@@ -185,7 +185,10 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
   }
   if (!gate.open) return { waits: gate.wait ? [gate.wait] : [] };
   const services = servicesOfGroups(groups, swarm);
-  const problems = [...healthProblemsOf(node, services, situation), ...protectionProblemsOf(node, destination, situation)];
+  const problems = [
+    ...healthProblemsOf(node, services, situation),
+    ...protectionProblemsOf(node, destination, situation),
+  ];
   const isPatient = !facts.isForecast && now < turn.rollout.since + pool.health.unhealthyAfterMs;
   if (problems.length > 0) return isPatient ? waitFor(node, problems.join('; ')) : blockedBy(problems);
   const urgent = urgentWork(services, situation);

@@ -66,7 +66,11 @@ export function healthProblemsOf(
  * A move is verified only once its destination is protected, and the source shows whether skep can protect instances.
  * After the launch, an instance that could not be read does not count, because one failed read would cost the new node.
  */
-export function protectionProblemsOf(source: Node, destination: Node | undefined, situation: LiveSituation): readonly string[] {
+export function protectionProblemsOf(
+  source: Node,
+  destination: Node | undefined,
+  situation: LiveSituation,
+): readonly string[] {
   if (!source.machine.instance && (destination || situation.facts.isForecast)) return [];
   const problem = protectionProblemOf(source, situation);
   return problem === null ? [] : [problem];

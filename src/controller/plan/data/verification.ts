@@ -144,12 +144,9 @@ function taskDigestOf(group: readonly ServiceView[], node: Node | undefined, { s
     : '';
 }
 
-function destinationProblemOf(
-  hostname: string,
-  node: Node | undefined,
-  situation: LiveSituation,
-): string | null {
-  if (situation.swarm.members.some(({ state }) => state === 'unknown')) return 'the swarm does not list all its nodes yet';
+function destinationProblemOf(hostname: string, node: Node | undefined, situation: LiveSituation): string | null {
+  if (situation.swarm.members.some(({ state }) => state === 'unknown'))
+    return 'the swarm does not list all its nodes yet';
   if (node?.member?.state !== 'ready' || node.machine.engine === null) return `${hostname} is not ready`;
   if (node.machine.leaving) return `${hostname} is being terminated`;
   // skep does not protect such a node.

@@ -225,11 +225,7 @@ function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
 }
 
 /** Collects what `planMove` needs from the swarm: the moving services, their tasks, and any reason not to continue. */
-function observeMove(
-  move: Move,
-  { swarm, now }: LiveSituation,
-  result: MoveObservation['result'],
-): MoveObservation {
+function observeMove(move: Move, { swarm, now }: LiveSituation, result: MoveObservation['result']): MoveObservation {
   const names = servicesInMove(move);
   const movingServices = swarm.services.filter(({ name }) => names.includes(name));
   const entries = movingServices.map((view) => {

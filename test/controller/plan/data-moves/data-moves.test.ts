@@ -126,7 +126,13 @@ describe('an outdated node with data', () => {
     ['empty database', () => withService(aRollout(1), aService('other', { volatileDirectory: '/var/lib/mysql' }))],
     ['could not run on any node', () => withService(aRollout(1), aService('once', { restart: 'none' }))],
     ['agent 0.9.0 is too old', () => withRecord(aRollout(1), { hashInputs: oldAgent })],
-    ['AccessDenied', () => withMachine(aRollout(1), W1, { instance: { state: 'running', protection: { state: 'off', error: 'AccessDenied' } } })],
+    [
+      'AccessDenied',
+      () =>
+        withMachine(aRollout(1), W1, {
+          instance: { state: 'running', protection: { state: 'off', error: 'AccessDenied' } },
+        }),
+    ],
     ['not good', () => withDatabase(aRollout(1), W1, {}, { failed: { at: START, why: 'no space', count: 1 } })],
   ])('gets no extra node, and says why: %s', (why, world) =>
     expect(settled(world())).toMatchObject({

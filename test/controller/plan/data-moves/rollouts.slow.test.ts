@@ -1,13 +1,13 @@
-import { runAdvice } from '../../../support/run-advice.ts';
-import { SKEP } from '../../../../src/model/commands.ts';
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
 import { createStacks } from '../../../../src/controller/stacks/stacks.ts';
+import { SKEP } from '../../../../src/model/commands.ts';
 import type { Move } from '../../../../src/model/data/move.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import { describeStep } from '../../../../src/model/step.ts';
 import { generatedComposeRenderer } from '../../../../src/simulation/stacks/compose.ts';
 import { createSimulatedController } from '../../../support/planner/simulated-controller.ts';
+import { runAdvice } from '../../../support/run-advice.ts';
 import { app, BACKUPS, HOME, labelled, postgres } from '../data/data-cluster.ts';
 
 /** Whole rollouts with `moveData`, in a simulated cluster. */
@@ -196,19 +196,33 @@ describe('a rollout with moveData', () => {
     ]);
   });
 
-  it.each([0, 1])('finishes after the advised move back, if a third spec follows a partial move, with %d workers', async (workers) => {
-    const shop = await aShop({ ...DATABASE, web: app('uploads', labelled(FILES)) }, workers);
-    const old = shop.first.find((id) => id.includes(workers > 0 ? 'web' : 'managers')) ?? '';
+  it.each([0, 1])(
+    'finishes after the advised move back, if a third spec follows a partial move, with %d workers',
+    async (workers) => {
+      const shop = await aShop({ ...DATABASE, web: app('uploads', labelled(FILES)) }, workers);
+      const old = shop.first.find((id) => id.includes(workers > 0 ? 'web' : 'managers')) ?? '';
+      shop.commit('second');
+      await shop.untilPhase('over');
+      shop.commit('third');
+      const [hold] = await shop.untilHeld();
+      await runAdvice(hold?.nextSteps?.slice(0, 1) ?? [], SKEP.move('demo', 'shop_web', old), async () =>
+        shop.ask('move', { service: 'shop_web', to: old, limitMs: 60_000 }),
+      );
+      await shop.untilReady();
+      expect(shop.moved()).toEqual(['shop_uploads', 'shop_uploads', 'shop_uploads', 'shop_rows']);
+      expect([shop.seen.machines.size, shop.machines().length]).toEqual([workers + 3, workers + 1]);
+    },
+  );
+
+  it('returns to one node if an operator moves one group back, and the change is reverted', async () => {
+    const shop = await aShop(SHOP);
     shop.commit('second');
-    await shop.untilPhase('over');
-    shop.commit('third');
-    const [hold] = await shop.untilHeld();
-    await runAdvice(hold?.nextSteps?.slice(0, 1) ?? [], SKEP.move('demo', 'shop_web', old), async () =>
-      shop.ask('move', { service: 'shop_web', to: old, limitMs: 60_000 }),
-    );
+    await shop.until(() => shop.moved().length === 2 && shop.status().move?.state === 'Moved');
+    shop.ask('move', { service: 'shop_db', to: shop.first[0] ?? '', limitMs: 60_000 });
+    await shop.until(() => shop.moved().length === 3 && shop.status().move?.state === 'Moved');
+    shop.commit('first');
     await shop.untilReady();
-    expect(shop.moved()).toEqual(['shop_uploads', 'shop_uploads', 'shop_uploads', 'shop_rows']);
-    expect([shop.seen.machines.size, shop.machines().length]).toEqual([workers + 3, workers + 1]);
+    expect(shop.machines()).toEqual(shop.first);
   });
 
   it('gives way to a release without downtime, and starts again after its watch', async () => {

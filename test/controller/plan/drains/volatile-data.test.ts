@@ -5,21 +5,30 @@ import { expand } from '../../../../src/model/desired.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aService, aTask, START } from '../../../support/planner/builders.ts';
 import { aSituation, FACTS, type Situation, seen, withMachine } from '../../../support/planner/worlds.ts';
-import { decide, W1, withRecord, withSwarm } from '../moves/move-world.ts';
+import { BACKUPS, decide, W1, withRecord, withSwarm } from '../moves/move-world.ts';
 
 const DIRECTORY = '/var/lib/postgresql/data';
 const VOLATILE = { volatileDirectory: DIRECTORY };
 
 /** The first worker runs a database that has no volume. `reported` is what its last backup found. */
 function aCluster(workers: number, pool: object, service: Partial<ServiceView>, reported: object): Situation {
-  const world = aSituation({ managers: 1, web: workers }, { spec: { workers: [{ name: 'web', count: 1, ...pool }] } });
-  return withRecord(withSwarm(world, { services: [aService('db', service)], tasks: [aTask('db', `n-${W1}`)] }), {
-    backups: { services: { db: { since: START, ...reported } } },
-  });
+  const world = aSituation(
+    { managers: 1, web: workers },
+    { spec: { ...BACKUPS, workers: [{ name: 'web', count: 1, ...pool }] } },
+  );
+  return withRecord(
+    withSwarm(world, {
+      services: [aService('db', { image: 'postgres:17', ...service })],
+      tasks: [aTask('db', `n-${W1}`)],
+    }),
+    {
+      backups: { services: { db: { since: START, ...reported } } },
+    },
+  );
 }
 
 function onDrainedManager(world: Situation): Situation {
-  const spec = { managers: { count: 1, availability: 'Drain' } };
+  const spec = { ...BACKUPS, managers: { count: 1, availability: 'Drain' } };
   const { declared } = aSituation({ managers: 1, web: 1 }, { workers: { web: 1 }, spec });
   return withSwarm({ ...world, declared }, { tasks: [aTask('db', 'n-demo-managers-0001')] });
 }
@@ -30,7 +39,7 @@ describe.each<[string, (service: Partial<ServiceView>, reported: object) => Situ
   ['a declared drain', (...database) => onDrainedManager(aCluster(1, {}, ...database))],
 ])('a database on an anonymous volume, under %s', (_, world) => {
   function outcome(service: Partial<ServiceView>, reported = {}) {
-    const { steps, holds } = decide(world(service, reported));
+    const { steps, holds } = decide(decide(world(service, reported)).next);
     const isDrained = steps.some((step) => step.kind === 'set-node' && step.availability === 'drain');
     return isDrained ? 'drained' : holds[0]?.reason;
   }
@@ -51,7 +60,7 @@ describe('a database on an anonymous volume', () => {
 
   it('keeps its node from the autoscaler', () => {
     function idleCount(service: Partial<ServiceView>) {
-      const world = aCluster(1, { count: { min: 0, max: 2 } }, service, {});
+      const world = aCluster(1, { count: { min: 0, max: 2 } }, { ...service, labels: { 'skep.drain': 'force' } }, {});
       const observed = seen(world);
       if (!observed.infrastructure.ok) throw new Error('the machines were not observed');
       const desired = expand(world.record.spec, world.record.source);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
-import { proposeNewSwarm } from '../../../../src/controller/plan/recovery/propose.ts';
+import { proposeNewSwarm, proposeSurvivor } from '../../../../src/controller/plan/recovery/propose.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import type { Machine } from '../../../../src/model/observed.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
@@ -44,6 +44,14 @@ describe('a manager that Auto Scaling still lists, and whose agent does not repo
       reason: 'SwarmUnreachable',
       release: expect.stringContaining('skep recover demo --start-over'),
     });
+  });
+
+  it('is not advised to restore a backup of the swarm, which AWS does not support', () => {
+    const { record, machines } = propose({ unhealthy: true }).at;
+    const refusal = JSON.stringify(
+      proposeSurvivor({ record, infrastructure: anInfrastructure(machines), ...silent }, undefined, false),
+    );
+    expect([refusal.includes('--start-over'), refusal.includes('--from')]).toEqual([true, false]);
   });
 
   it('prevents the recovery while it is healthy, because its engine may still run the old swarm', () => {
