@@ -75,6 +75,7 @@ describe('a dead manager whose entry is exchanged', () => {
     const result = await run(specOf('s1'), { ...lost, 270: exchange });
     expect(result).toMatchObject({ holds: ['LocalDataHeld: replace s1'], managers, databaseOn: [] });
     expect(result.status?.holds[0]?.nextSteps?.[1]?.command).toBe(SKEP.restoreLostNode('alpha', 's1'));
+    expect(result.status?.holds[0]?.release).toContain('in your firewall');
   });
 
   it('is still held for a volume that the restored dump does not contain', async () => {

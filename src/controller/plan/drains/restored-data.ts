@@ -65,7 +65,7 @@ export function withLostServerAdvice(
   return {
     ...hold,
     ...clearedBy(
-      `to lose no data, bring ${machine.id} back, and move its services`,
+      `to lose no data, bring ${machine.id} back, admit it to the swarm's ports in your firewall, and move its services`,
       backedUpAt.length > 0 &&
         restoreStep('if it is permanently lost', record.cluster, machine.id, Math.min(...backedUpAt)),
       ...hold.nextSteps.filter(({ losesData }) => losesData),
