@@ -55,9 +55,11 @@ export async function showLogs(request: LogsRequest, connection: OpenCluster, co
   }
 
   async function showReplica({ task, earlier }: ReplicaLogs): Promise<readonly number[]> {
+    // A task that outlived a failed start-first update is not the newest. Only the last container can be followed.
+    const containers = follow ? [...earlier, task] : [...earlier, task].sort((a, b) => a.created - b.created);
     // Docker applies --tail to one container, and before --until.
     if (!withHistory || !/^\d+$/.test(tail) || (earlier.length === 0 && until === undefined))
-      return runSequentially([...earlier, task], (each) =>
+      return runSequentially(containers, (each) =>
         read(each, each === task ? options : optionsWithout('--follow')),
       );
     const lines = createLogTail(Number(tail), context);
@@ -65,7 +67,7 @@ export async function showLogs(request: LogsRequest, connection: OpenCluster, co
       '--timestamps',
       ...optionsWithout('--follow', '--timestamps', ...(until === undefined ? [] : ['--tail'])),
     ];
-    const codes = await runSequentially([...earlier, task], (each) => read(each, flags, lines.collectorFor(each)));
+    const codes = await runSequentially(containers, (each) => read(each, flags, lines.collectorFor(each)));
     // The client that follows the last container prints its share of the lines.
     for (const { container, stream, time, text } of lines.last())
       if (!follow || container !== task)
