@@ -26,6 +26,11 @@ it('skep deploy replaces no secret, release or rollback of production without co
   await ben.deploy({ secrets: ['STRIPE_KEY'], env: { STRIPE_KEY: 'rotated' } });
   expect(released('.env'), "a colleague's other values").toBe(PRODUCTION_ENV.replace('swordfish2', 'rotated'));
 
+  await ana.commit('Change the code differently', { 'compose.yaml': composeWith(3) });
+  expect(await ana.deploy(), 'a release that was never pushed').toMatchObject(refusal(1, '--replace'));
+  ben.git('push');
+  expect(await ana.deploy({ answers: ['y'] }), 'a conflicting release').toMatchObject(refusal(1, '--replace'));
+
   const change = rollbackRequestOf(stack() ?? { name: '', hash: '' });
   sim.intents.push({ id: 'r', kind: 'rollback', change, by: 'ana', at: sim.clock.now(), reason: null, until: null });
   await reconcile(8);

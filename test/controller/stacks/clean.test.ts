@@ -35,6 +35,13 @@ describe('the cleanup after a deployment', () => {
     });
   });
 
+  it("retains what Docker's rollback of a service needs", async () => {
+    answers['GET /services'] = [
+      { Spec: { Secrets: ['used-id'] }, PreviousSpec: { Secrets: ['old-id'], Networks: ['net-id'] } },
+    ];
+    expect((await removed([])).gone).toEqual(['DELETE /secrets/shared-id']);
+  });
+
   it('reports resources that docker could not remove yet', async () => {
     answers['DELETE /networks/net-id'] = 'network shop_back is in use by task x';
     expect((await removed(['shared'])).left).toEqual(['shop_back']);

@@ -109,6 +109,16 @@ describe('crashes within the watch', () => {
     expect(at(127, { crashes: [10, 11, 100] }).isRolledBack).toBe(true);
   });
 
+  it.each([
+    [[250, 270, 290], true],
+    [[310, 330, 350], false],
+    [[-8, -4, 290], false],
+  ])('at the seconds %j, which skep sees only after the watch, fail it: %s', (crashes, hasFailed) => {
+    const at = aRelease(HEALTHY, { dependsOn: [] });
+    at(5);
+    expect(at(351, { crashes }).deployment?.result).toBe(hasFailed ? 'Failed' : 'Succeeded');
+  });
+
   it('fail it in a fast crash loop, of which Docker retains only a few seconds', () => {
     const at = aRelease(HEALTHY);
     at(16, { crashes: [10, 15] });
