@@ -7,7 +7,7 @@ import { namesOnly, startRegion } from '../support/aws/region.ts';
 import { launchBrowser, openPage, violationsOf, visit, webOf } from '../support/browser.ts';
 import { serve } from '../support/engine/serve.ts';
 import { createWorkspace, startController } from '../support/real-cluster/controller-process.ts';
-import { ANY_SECRET, MARKUP, SECRET, SECRET_SCRIPT, startLocalStacks } from '../web/support/local-stacks.ts';
+import { ANY_SECRET, MARKUP, SECRET, SECRET_SCRIPT, SHOP, startLocalStacks } from '../web/support/local-stacks.ts';
 
 const PHONE = { colorScheme: 'dark', viewport: { width: 375, height: 667 } } as const;
 
@@ -135,6 +135,32 @@ it('going back from a review keeps the values of the form', RETRY, async () => {
   await page.waitForURL(/changes/);
   await page.goBack();
   expect(await page.getByLabel('Size').inputValue()).toBe('4');
+});
+
+const GROUPED = `Metadata: {AWS::CloudFormation::Interface: {ParameterGroups: [{Label: {default: Storage}, Parameters: [Key]}]}}
+${SHOP.replace('Resources:', 'Resources:\n  Alerts: {Type: AWS::SNS::Topic}')}  Topic: {Value: !Ref Alerts, Export: {Name: alerts}}`;
+
+it('a review marks stubs and replacements, and returns to its form', RETRY, async () => {
+  const page = await open((await startLocalStacks({ 'shop.yaml': GROUPED })).link, PHONE);
+  const changes = page.locator('#changes');
+  await follow(page, 'Launch… shop.yaml');
+  await page.getByLabel('Size').fill('4');
+  await press(page, 'Review');
+  expect(await changes.textContent()).toMatch(/Alerts .* is created stub/);
+  await follow(page, 'Back');
+  await check(page, 'Launch shop.yaml');
+  expect(await page.getByLabel('Size').inputValue()).toBe('4');
+  await press(page, 'Review');
+  await press(page, 'Create stack');
+  await untilStatus(page, 'CREATE_COMPLETE');
+  expect(await page.locator('#outputs').textContent()).toContain('exported as alerts');
+
+  await follow(page, 'Update…');
+  await page.getByRole('link', { name: 'Select…' }).first().click();
+  await page.getByLabel('Key').selectOption('sku');
+  await press(page, 'Review');
+  await check(page, 'Review the update of shop');
+  expect(await changes.textContent()).toMatch(/1 replacement.*Orders.*caused by KeySchema/);
 });
 
 /** Another server on 127.0.0.1, such as a stack's published port. It records the headers that it receives. */

@@ -1,9 +1,11 @@
 import type { StackEvent } from '@aws-sdk/client-cloudformation';
 import { expect, it } from 'vitest';
+import { systemClock } from '../../../src/base/clock.ts';
 import { resourceStateOf } from '../../../src/model/cloudformation/stack-details.ts';
 import { changeName, type DesiredStack } from '../../../src/providers/aws/cloudformation/desired-stack.ts';
 import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { digestTag, TAG } from '../../../src/providers/aws/names.ts';
+import { createStackDetails } from '../../../src/providers/aws/stacks/details.ts';
 import { comparedParametersOf, stackRedactorOf } from '../../../src/providers/aws/stacks/redacted-details.ts';
 
 const tags = { [digestTag('Sourced')]: 'digest' };
@@ -76,4 +78,26 @@ it('hides all text once the spec is gone', () => {
     'vpc-1',
     '****',
   ]);
+});
+
+it.each([
+  ['public', 'shop-vpc'],
+  ['****', '****'],
+])('gives an output its export name, unless a parameter (%s) may be in it', async (ParameterValue, exportName) => {
+  const stack = {
+    StackName: STACK.name,
+    StackId: STACK.id,
+    StackStatus: 'CREATE_COMPLETE',
+    Tags: [
+      { Key: TAG.owner, Value: 'me' },
+      { Key: TAG.cluster, Value: 'one' },
+    ],
+    Parameters: [{ ParameterKey: 'Prefix', ParameterValue }],
+    Outputs: [{ OutputKey: 'Vpc', ExportName: 'shop-vpc' }, { OutputKey: 'Subnet' }],
+  };
+  const cloudformation = { send: async () => ({ Stacks: [stack] }) } as never;
+  const details = createStackDetails({ cloudformation, owner: 'me', clock: systemClock });
+  expect(await details.describe({ cluster: 'one' } as never, STACK.name, AbortSignal.any([]))).toMatchObject({
+    value: { outputs: [{ exportName }, { exportName: undefined }] },
+  });
 });

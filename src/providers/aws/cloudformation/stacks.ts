@@ -19,6 +19,8 @@ export interface DescribedStack {
    * rollback, and may during any other operation. Unless the stack is complete, they may describe its previous state.
    */
   readonly outputs: Outputs | null;
+  /** The export name of each output that has one. */
+  readonly exportNames?: Readonly<Record<string, string>>;
   readonly tags: Readonly<Record<string, string>>;
   /** Whether termination protection is enabled. Null if CloudFormation did not report it. */
   readonly isProtected: boolean | null;
@@ -69,12 +71,14 @@ export function stackOf(stack: SdkStack): DescribedStack {
   const { StackName: name, StackId: id, StackStatus: status } = stack;
   if (!name || !id || !status) throw new Error('CloudFormation described a stack without its name, ID or status');
   const times = [stack.CreationTime, stack.LastUpdatedTime, stack.DeletionTime];
+  const exported = (stack.Outputs ?? []).filter(({ ExportName }) => ExportName);
   return {
     name,
     id,
     status,
     parameters: pairs((stack.Parameters ?? []).map((p) => [p.ParameterKey, p.ParameterValue])),
     outputs: stack.Outputs?.length ? pairs(stack.Outputs.map((o) => [o.OutputKey, o.OutputValue])) : null,
+    ...(exported.length > 0 && { exportNames: pairs(exported.map((o) => [o.OutputKey, o.ExportName])) }),
     tags: pairs((stack.Tags ?? []).map((t) => [t.Key, t.Value])),
     isProtected: stack.EnableTerminationProtection ?? null,
     changedAt: Math.max(...times.map((time) => time?.getTime() ?? 0)),

@@ -83,7 +83,11 @@ export function createStackDetails({ cloudformation, owner, clock }: StackDetail
         status: stack.status,
         changedAt: stack.changedAt ?? 0,
         parameters: comparedParametersOf(stack, desired),
-        outputs: Object.entries(stack.outputs ?? {}).map(([key, value]) => ({ name: key, value: redact.value(value) })),
+        outputs: Object.entries(stack.outputs ?? {}).map(([key, value]) => ({
+          name: key,
+          value: redact.value(value),
+          exportName: redact.value(stack.exportNames?.[key] ?? '') || undefined,
+        })),
         resources: resources.map(resourceStateOf).map(redact.state),
       });
     },
