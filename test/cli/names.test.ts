@@ -30,6 +30,7 @@ async function aLaptop(...stacks: readonly string[]) {
   }
   const services = stacks.map((stack) => ({ name: `${stack}_web`, stack, running: 1, declared: 1 }));
   managers.status = aStatus('prod', { services });
+  managers.fileSet = { sequence: 1, git: null, pushed: { files: {}, commit: null, by: 'ada', at: 0, digest: 'd' } };
   const unreachable = { ok: false, problem: { kind: 'unreachable', what: 'm1', detail: 'refused' } };
   Object.assign(context, { provider: async () => ({ reach: async () => unreachable, close: async () => {} }) });
 
@@ -106,10 +107,28 @@ describe.each([
   });
 });
 
-it.each(['rollback', 'retry', 'retry --nodes', 'secrets shop --purge'])('skep %s gets no cluster', async (line) => {
-  const { code, sent, stderr } = await (await aLaptop('shop')).type(line);
-  expect([code, sent, stderr.includes('Using')]).toEqual([2, '', false]);
+describe.each(['wait --stack=shp', 'secrets shp'])('skep %s', (line) => {
+  it('looks for exactly that stack in the only cluster, also with staging', async () => {
+    const short = await (await aLaptop('shop-staging', 'shop')).type(line);
+    const long = await (await aLaptop('shop-staging', 'shop')).type(withCluster(line));
+    expect([short.code, short.effect.trim()]).toEqual([long.code, long.effect.trim()]);
+    expect(short.effect).toContain('shp');
+  });
+
+  it('is refused with two clusters', async () => {
+    const { dir, type } = await aLaptop('shop');
+    await put(dir, 'clusters/test.yaml', specOf('test'));
+    expect(await type(line)).toMatchObject(refusal('declares prod, test'));
+  });
 });
+
+it.each(['wait', 'rollback', 'retry', 'retry --nodes', 'secrets shop --purge'])(
+  'skep %s gets no cluster',
+  async (line) => {
+    const { code, sent, stderr } = await (await aLaptop('shop')).type(line);
+    expect([code, sent, stderr.includes('Using')]).toEqual([2, '', false]);
+  },
+);
 
 describe('a name', () => {
   it.each(['restart prod shop_web', 'restart prod unknown', 'rollback prod', 'backups prod web --from-cluster=old'])(
@@ -130,6 +149,17 @@ describe('a name', () => {
       stderr: 'Using cluster prod.\n',
     });
   });
+
+  it.each([[['shop']], [['shop', 'shop-staging']]])(
+    'of a removed service still lists its backups beside %j',
+    async (stacks) => {
+      const { managers, type } = await aLaptop(...stacks);
+      managers.backedUp = null;
+      expect(await type('backups prod web')).toMatchObject({ ...refusal('wrong password'), code: 1 });
+      managers.backedUp = ['shop_web', 'web'];
+      expect((await type('backups prod web')).sent).toContain('backups prod web <');
+    },
+  );
 
   it('is found among the declared services while the swarm does not respond', async () => {
     const { managers, type } = await aLaptop('shop');

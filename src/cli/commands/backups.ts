@@ -13,7 +13,7 @@ export const addBackups: AddCommand = ({ register, context, action }) => {
     runs: 'onLeader',
     mayOmitCluster: (args) => args.length <= 1,
     // The other cluster may have other stacks.
-    ...(flags.fromCluster === undefined && { service: { ifAmbiguous: 'refuse' } }),
+    ...(flags.fromCluster === undefined && { service: { ifAmbiguous: 'refuse', acceptsRemoved: true } }),
   }))
     .description('List the backups of services, as the restic repository reports them. Needs no controller.')
     .argument('[name]', OPTIONAL_CLUSTER)

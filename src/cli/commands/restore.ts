@@ -27,7 +27,7 @@ export const addRestore: AddCommand = ({ register, context, action }) => {
       (mount: string, earlier: readonly string[] = []) => [...earlier, mount],
     )
     .option('--from-cluster <name>', 'use a backup that another cluster created in the same repository')
-    .option('--from-service <service>', 'use a backup of another service')
+    .option('--from-service <service>', 'use a backup of another service, by its full name in the repository')
     .option(
       '--drop-databases',
       'restore even if the server has databases that the backup lacks; they remain in the replaced data',

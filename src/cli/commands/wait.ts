@@ -28,11 +28,16 @@ interface Flags extends PathFlags {
 }
 
 export const addWait: AddCommand = ({ register, context, action }) => {
-  const command = register('wait', { runs: 'onStatusCopy', needsCurrentStatus: 'toReport', coversAllClusters: true })
+  const command = register('wait', {
+    runs: 'onStatusCopy',
+    needsCurrentStatus: 'toReport',
+    coversAllClusters: true,
+    mayOmitCluster: (args, _, options) => args.length === 0 && options.includes('stack'),
+  })
     .description(
       'Wait until a cluster is Ready with its current spec, or is deleted. Fails immediately if the cluster is stalled or held.',
     )
-    .argument('[name]', 'the cluster')
+    .argument('[name]', 'the cluster; with --stack, by default the only one that the specs declare')
     .option('-f, --file <file>', 'wait until every cluster in this file has reached exactly this version of its spec')
     .addOption(
       new Option('--for <state>', 'Ready: the nodes; StacksReady: the stacks; Deployed: both, and no crash loop')

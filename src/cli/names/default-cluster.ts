@@ -28,7 +28,7 @@ export async function withDefaultCluster(
   // commander reports a missing required argument.
   if (asksForHelp || (first === undefined && command.registeredArguments.some(({ required }) => required))) return argv;
   if (!mayOmitCluster(args, dashesAt, Object.keys(optionEnds))) {
-    if (first !== undefined) return argv;
+    if (first !== undefined || registrationOf(command).coversAllClusters) return argv;
     throw badInput(`Name the cluster or a stack. Usage: skep ${command.name()} ${command.usage()}`);
   }
 

@@ -9,6 +9,13 @@ import { type PathFlags, pathsOf } from '../files/paths.ts';
 import { registrationOf } from '../registration.ts';
 import { scanArguments } from '../scan-arguments.ts';
 
+/** Where the resolver finds a cluster's services. */
+export interface NameSources {
+  statusOf(cluster: string, paths: Paths): Promise<ClusterStatus | undefined>;
+  /** Reads the backup repository, which takes seconds. Rejects if that fails. */
+  backupsOf(cluster: string, paths: Paths): Promise<readonly { readonly service: string }[]>;
+}
+
 /**
  * Replaces a Compose name in a parsed command with the swarm's name: `web.2` becomes `shop_web.2`. This happens on the
  * user's computer, which has the project, because an older leader accepts only the swarm's names. A service that has
@@ -19,13 +26,13 @@ import { scanArguments } from '../scan-arguments.ts';
 export async function resolveService(
   command: Command,
   argv: readonly string[],
-  statusOf: (cluster: string, paths: Paths) => Promise<ClusterStatus | undefined>,
+  sources: NameSources,
   context: CliContext,
 ): Promise<readonly string[]> {
   const { service } = registrationOf(command);
   const [cluster = '', argument] = command.processedArgs as readonly (string | undefined)[];
   const given: string | undefined = service && (service.option ? command.getOptionValue(service.option) : argument);
-  const stack = given && (await stackOf(given, cluster, command, statusOf, context));
+  const stack = given && (await stackOf(given, cluster, command, sources, context));
   if (!given || !stack) {
     if (command.getOptionValue('isClusterOmitted')) printStderr(context, printable(`Using cluster ${cluster}.`));
     return argv;
@@ -44,7 +51,7 @@ async function stackOf(
   given: string,
   cluster: string,
   command: Command,
-  statusOf: Parameters<typeof resolveService>[2],
+  { statusOf, backupsOf }: NameSources,
   context: CliContext,
 ): Promise<string | undefined> {
   const { service, runs } = registrationOf(command);
@@ -59,7 +66,10 @@ async function stackOf(
   const stacks = [
     ...new Set(services.flatMap(({ name, stack }) => (stack && name === `${stack}_${key}` ? stack : []))),
   ];
-  if (stacks.length <= 1) return stacks[0];
+  if (stacks.length === 0) return undefined;
+  if (service?.acceptsRemoved && (await backupsOf(cluster, paths)).some((backup) => backup.service === given))
+    return undefined;
+  if (stacks.length === 1) return stacks[0];
 
   const { projectAmong } = await import('./project-stacks.ts');
   const project = await projectAmong(stacks, cluster, paths, context);

@@ -11,6 +11,7 @@ import { INSTALLED_HOME } from '../../model/installed/layout.ts';
 import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import type { Servers } from '../../providers/servers.ts';
 import { olderControllerHint } from '../../report/older-controller.ts';
 import { printable } from '../../report/printable.ts';
 import { print, printStderr } from '../command.ts';
@@ -113,7 +114,9 @@ export async function forwardCommand(
     );
     const statusOf = async () =>
       parseJson({ parse: (value) => (value as StatusFile).status }, files[`${cluster}.json`] ?? '') ?? undefined;
-    const { args } = remoteCommandOf(command, await resolveService(command, argv, statusOf, context), { memory, disk });
+    const backupsOf = () => listBackupsOn(machine, cluster, servers, context);
+    const resolved = await resolveService(command, argv, { statusOf, backupsOf }, context);
+    const { args } = remoteCommandOf(command, resolved, { memory, disk });
     const run = (script: string, more = {}, until = signal): Promise<string> =>
       onServer(machine, until, servers.run(machine, { script, limitMs: TRANSFER_TIMEOUT_MS, ...more }, until));
     const hasFiles = inputs.length > 0 || output !== null;
@@ -151,6 +154,21 @@ export async function forwardCommand(
   } finally {
     await servers.close();
   }
+}
+
+/** Only the leader may have the repository's credentials. Its error keeps its exit code. */
+async function listBackupsOn(machine: string, cluster: string, servers: Servers, context: CliContext) {
+  const json: string[] = [];
+  const errors: string[] = [];
+  const script = scriptOf(['backups', cluster, '--output=json'], false, context);
+  const output = { stdout: (text: string) => json.push(text), stderr: (text: string) => errors.push(text) };
+  const code = await onServer(machine, context.signal, servers.attach(machine, { script, output }, context.signal));
+  const items = parseJson({ parse: (list) => (list as { items?: { service: string }[] }).items }, json.join(''));
+  if (code === EXIT.success && items) return items;
+  throw new CliError(
+    errors.join('').trim() || `${machine} did not list the backups of ${cluster}.`,
+    code || EXIT.failure,
+  );
 }
 
 /** A swarm backup is the only command that writes a file without being given its name. */

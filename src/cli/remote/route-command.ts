@@ -7,7 +7,7 @@ import { readStatus } from '../../report/status-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf } from '../files/paths.ts';
-import { resolveService } from '../names/resolve-service.ts';
+import { type NameSources, resolveService } from '../names/resolve-service.ts';
 import { registrationOf } from '../registration.ts';
 import { type InstalledCluster, installedClusters } from './installed-clusters.ts';
 import { assertNotMisrouted, checkStatusIsCurrent } from './misrouted-request.ts';
@@ -31,8 +31,15 @@ export async function routeCommand<A extends readonly unknown[]>(
   context: CliContext,
   action: (...args: A) => Promise<number>,
 ): Promise<number> {
+  const sources: NameSources = {
+    statusOf: async (name, { status }) => (await readStatus(status, name))?.status,
+    async backupsOf(name, paths) {
+      const { listSnapshots } = await import('../backup/list-snapshots.ts');
+      return (await listSnapshots(name, name, paths, context)).snapshots;
+    },
+  };
   async function run(): Promise<number> {
-    await resolveService(command, argv, async (name, { status }) => (await readStatus(status, name))?.status, context);
+    await resolveService(command, argv, sources, context);
     const args: readonly unknown[] = [...command.processedArgs, command.opts(), command];
     return action(...(args as A));
   }

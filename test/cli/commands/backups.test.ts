@@ -33,6 +33,17 @@ describe('skep backups', () => {
   });
 
   it.each([
+    [['shop_db'], 'shop_db'],
+    [['shop_db', 'db'], 'db'],
+  ])('with backups of %j takes db for %s', async (names, listed) => {
+    const services = [{ name: 'shop_db', stack: 'shop', running: 1, declared: 1 }];
+    const demo = names.map((service) => aSnapshot(service, { service }));
+    const workspace = await createBackupCli({ services }, { repository: { demo } });
+    expect(await workspace.run('backups', 'demo', 'db', '-o', 'json')).toBe(0);
+    expect(JSON.parse(workspace.stdout.text()).items).toMatchObject([{ service: listed }]);
+  });
+
+  it.each([
     [repository, ['blgo'], 2, 'no backups of blgo in cluster demo (found: blog, shop_db)'],
     ['wrong password', [], 1, 'wrong password'],
     [{}, [], 0, 'has no backups of cluster demo'],

@@ -83,6 +83,8 @@ interface FakeManagers {
   fileSet: FileSet | null;
   /** The exit code of a forwarded command. */
   exitCode: number | null;
+  /** The services that the leader finds in the backup repository. Null if it cannot read the repository. */
+  backedUp: readonly string[] | null;
   /** `MACHINE SCRIPT` for each script that changes a server. */
   readonly calls: string[];
   readonly sessions: { readonly machine: string; readonly script: string }[];
@@ -106,6 +108,7 @@ export async function createInstalledHarness(more = '') {
       unlisted: [],
       added: new Map(),
       exitCode: 0,
+      backedUp: [],
       calls: [],
       sessions: [],
       onScript: () => '',
@@ -164,7 +167,13 @@ export async function createInstalledHarness(more = '') {
       managers.calls.push(`${machine} ${name}`);
       return managers.onScript(machine, name, script);
     },
-    async attach(machine, { script }) {
+    async attach(machine, { script, output }) {
+      if (script.replaceAll("'", '').includes(' backups prod --output=json ')) {
+        if (managers.backedUp)
+          output?.stdout(JSON.stringify({ items: managers.backedUp.map((service) => ({ service })) }));
+        else output?.stderr('wrong password');
+        return managers.backedUp ? 0 : 1;
+      }
       managers.sessions.push({ machine, script });
       return managers.exitCode;
     },
