@@ -19,3 +19,7 @@ const DESTRUCTIVE_COMMANDS: readonly RegExp[] = [
 ];
 
 export const canLoseData = (command: string): boolean => DESTRUCTIVE_COMMANDS.some((pattern) => pattern.test(command));
+
+/** Offers a command in a message that has no next steps, such as a result or a refusal, and marks it there. */
+export const offerCommand = (goal: string, command: string): string =>
+  `${goal}${canLoseData(command) ? ' (can lose data)' : ''}, run ${command}`;

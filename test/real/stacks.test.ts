@@ -280,7 +280,7 @@ describe('a stack', () => {
     await write('stacks/shop/compose.yaml', { services: { web: how(['/nothing']) } });
     const { because } = await until('RolledBack');
     expect(because).toMatch(
-      /^shop_web was rolled back: .*"\/nothing".*; a change to its files or skep retry st --stack shop retries the deployment$/,
+      /^shop_web was rolled back: .*"\/nothing".*; correct the stack's files, or retry the deployment unchanged with skep retry st --stack shop$/,
     );
     await eventually('the event', 10_000, async () => c.controller.log().includes('rolled back an update of shop_web'));
     const state = await inspect('shop_web', '{{.UpdateStatus.StartedAt}}');
@@ -354,7 +354,7 @@ describe('a stack', () => {
       await until('Healthy');
       await write('stacks/shop/compose.yaml', { services: { web: how(['/nothing']), api: how() } });
       expect((await until('Failed')).because).toMatch(
-        /^the update of shop_web stopped: .*; a change to its files or skep retry/,
+        /^the update of shop_web stopped: .*; correct the stack's files, or retry the deployment unchanged with skep retry/,
       );
       await deployed({ services: { web: how(), api: how() } });
     });

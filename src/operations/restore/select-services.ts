@@ -1,6 +1,7 @@
 import { badInput, CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { filledSourcesOf } from '../../model/data/sources.ts';
+import { offerCommand } from '../../model/destructive-commands.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import {
@@ -36,7 +37,7 @@ export function selectServices(
     const withoutData = onLostNode.filter(({ state, notRestored }) => state === 'AwaitingRestore' || notRestored);
     if (withoutData.length > 0) return withoutData;
     throw new CliError(
-      `${lostNode} is up, so its data is newer than any backup. To restore a service anyway, run: ${SKEP.restore(name, first.service)}`,
+      `${lostNode} is up, so its data is newer than any backup. ${offerCommand('To restore a service anyway', SKEP.restore(name, first.service))}`,
     );
   }
   if (service !== undefined) return backups;
@@ -45,7 +46,7 @@ export function selectServices(
   const down = backups.flatMap(({ node }) => node ?? []).find((node) => !isUp(node));
   if (down !== undefined)
     throw badInput(
-      `no service of ${name} is waiting for a restore. If ${down} is lost, run: ${SKEP.restoreLostNode(name, down)}`,
+      `no service of ${name} is waiting for a restore. ${offerCommand(`To give up ${down} and restore its services`, SKEP.restoreLostNode(name, down))}`,
     );
   const allowed = backups.map((backup) => backup.service).join(', ') || 'none';
   throw badInput(

@@ -8,6 +8,7 @@ import {
   type RequestResult,
   type RestoreOperation,
 } from '../../../model/data/operation.ts';
+import { offerCommand } from '../../../model/destructive-commands.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 
 /** User-facing descriptions of the phase and the outcome of an operation. */
@@ -69,7 +70,7 @@ function backupOutcome(
   if (shrunk)
     return {
       hasSucceeded: false,
-      message: `the backup of ${service} has only ${formatByteSize(shrunk.bytes)}, and the last good one has ${formatByteSize(good.bytes)}. If data was lost, run ${SKEP.restore(cluster, service)}. To accept the new size, run ${SKEP.backUp(cluster, service)} again${displacedWarning}`,
+      message: `the backup of ${service} has only ${formatByteSize(shrunk.bytes)}, and the last good one has ${formatByteSize(good.bytes)}. ${offerCommand('To replace the current data with that backup', SKEP.restore(cluster, service))}. To accept the new size, run ${SKEP.backUp(cluster, service)} again${displacedWarning}`,
     };
   const defaultBackupNote = notRestored
     ? `. A restore still uses the backup of ${formatUtcTime(notRestored.at)}`
@@ -86,7 +87,10 @@ function backupOutcome(
 function restoreOutcome(operation: RestoreOperation, { aside }: ServiceBackupRecord, cluster: string): Outcome {
   const { service, node, from, problem, data, request, caveat } = operation;
   const isUndo = request?.kind === 'Undo';
-  const undoHint = aside?.replaced?.length === 0 ? '' : `. To undo this, run ${SKEP.undoRestore(cluster, service)}`;
+  const undoHint =
+    aside?.replaced?.length === 0
+      ? ''
+      : `. ${offerCommand('To undo this and all writes since then', SKEP.undoRestore(cluster, service))}`;
   const summary = isUndo
     ? `undid the last ${operation.upgrade ? 'change of the major version' : 'restore'} of ${service}`
     : `restored ${service} on ${node} from the backup of ${formatUtcTime(from)}`;

@@ -1,6 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { BackupState, ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { isUpgrade, type Operation, type RestoreOperation } from '../../../model/data/operation.ts';
+import { offerCommand } from '../../../model/destructive-commands.ts';
 import { describeReplication } from './upgrade-check.ts';
 
 /** What the record, the status and the events say about a major upgrade of PostgreSQL. */
@@ -33,7 +34,8 @@ export function afterUpgrade(
     `${describeVersions(upgrade)}${rows ? `, ${countOf(rows.count, 'row')} in ${countOf(rows.tables, 'table')}` : ''}${downtime ? `, downtime ${downtime}` : ''}`,
     dropped && `The upgrade ${dropped}`,
     replaced.length > 0 && `The old data is in ${replaced.join(', ')} on ${operation.node}`,
-    replaced.length > 0 && `To undo the upgrade, run ${SKEP.undoRestore(cluster, service)}`,
+    replaced.length > 0 &&
+      offerCommand('To undo the upgrade and all writes since then', SKEP.undoRestore(cluster, service)),
     caveat && `Warning: ${caveat}`,
   ]);
   return { ...rest, upgraded: { at: now, hasSucceeded: true, message } };

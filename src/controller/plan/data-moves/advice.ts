@@ -79,7 +79,7 @@ function reunionAdvice(node: Node, situation: LiveSituation): readonly Advice[] 
       commandStep(
         i === 0
           ? `${move.to} is now outdated too, so move its data back, and the rollout continues with a new node: `
-          : 'and ',
+          : `also move the data of ${service}: `,
         SKEP.move(record.cluster, service, to),
       ),
     );
@@ -113,7 +113,10 @@ function manualMoveAdvice(
     ...moves
       .slice(0, MAX_LISTED_MOVES)
       .map(({ service, to }, i) =>
-        commandStep(i === 0 ? 'move the data: ' : 'and ', SKEP.move(record.cluster, service, to)),
+        commandStep(
+          i === 0 ? 'move the data: ' : `also move the data of ${service}: `,
+          SKEP.move(record.cluster, service, to),
+        ),
       ),
     ...(moves.length > 0
       ? []
@@ -123,7 +126,7 @@ function manualMoveAdvice(
             : `provide a node that can take the data (${problem})`,
           'then move the data with the command that this hold prints',
         ]),
-    hasOtherData && 'and copy the other data to another node',
+    hasOtherData && 'also copy the other data to another node',
   ];
   return { steps, needsBackups: true, hasMoves: moves.length > 0 };
 }

@@ -1,5 +1,6 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
+import { offerCommand } from '../../../model/destructive-commands.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { sortByRemovalOrder } from '../leaving-nodes.ts';
@@ -112,7 +113,7 @@ function reasonCannotRemove(
         volatileDataHold(cluster, { machine, member }, swarm, 'remove'))
       : null;
   if (dataHold)
-    return `${machine.id} is retained, because ${dataHold.why} (to discard the data: ${REMEDIATION_COMMANDS.discardNodeData(cluster, member.hostname)})`;
+    return `${machine.id} is retained, because ${dataHold.why}; ${offerCommand('to let skep delete the node with its disk', REMEDIATION_COMMANDS.discardNodeData(cluster, member.hostname))}`;
   const stopped = permanentlyStoppedByDrain(member, swarm);
   return stopped ? `${stopped.service.name} would not restart: ${stopped.why}` : remaining.tryRemove(member);
 }

@@ -248,7 +248,7 @@ describe('an autoscaled pool scales down', () => {
     [
       'the node has local data',
       { services: [small({ localData: ['vol'] })], tasks: both.tasks },
-      /demo-web-0001 is retained, because its disk has data that no other node has: volume vol of service db \(to discard the data: skep docker demo -- node update --label-add skep.data=discard demo-web-0001\)/,
+      /demo-web-0001 is retained, because its disk has data that no other node has: volume vol of service db; .*\(can lose data\), run skep docker demo -- node update --label-add skep.data=discard demo-web-0001/,
     ],
     ['the tasks do not fit elsewhere', { services: [OLD], tasks: FULL }, /lack capacity for another node's tasks/],
     ['tasks would not restart', { services: [small({ restart: 'none' })], tasks: both.tasks }, /would not restart/],

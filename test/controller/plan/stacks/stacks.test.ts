@@ -394,10 +394,10 @@ describe('a compose stack', () => {
       aStackService('shop_web', { replicas: 1 }, { stopped: 'paused', error: { why: 'exit 1', at: START } }),
     ];
     const stopped = 'the update of shop_web stopped: exit 1';
-    const again = 'a change to its files or skep retry demo --stack shop retries the deployment';
+    const again = "correct the stack's files, or retry the deployment unchanged with skep retry demo --stack shop";
     expect(plan({ services }).because).toBe(`${stopped}; all its tasks are still running; ${again}`);
     expect(plan({ services, tasks: [], stack: { images: 'Follow' } }).because).toBe(
-      `${stopped}; it has 0 of 1 tasks running; a new image for the tag, ${again}`,
+      `${stopped}; it has 0 of 1 tasks running; push a new image for the tag, or ${again}`,
     );
   });
 
@@ -410,7 +410,7 @@ describe('a compose stack', () => {
     }) as never;
     const { because } = plan({ services, look: { desired }, tasks: [aTask('shop_web', 'n-1')] });
     expect(because).toMatch(
-      /^shop_api has 0 of 2 tasks running; the update of shop_web stopped: exit 1; a change to its files/,
+      /^shop_api has 0 of 2 tasks running; the update of shop_web stopped: exit 1; correct the stack's files/,
     );
   });
 
@@ -551,7 +551,7 @@ describe('a compose stack', () => {
       const byHand = aStackService('shop_web', { labels }, { specHash: 's1', stopped: 'rolled back' });
       const { because } = plan({ services: [byHand] });
       expect(because).toBe(
-        'shop_web was rolled back; a change to its files or skep retry demo --stack shop retries the deployment',
+        "shop_web was rolled back; correct the stack's files, or retry the deployment unchanged with skep retry demo --stack shop",
       );
       const later = plan({ services: [back], stackRecord: { ...STACK_RECORD, rolledBack: { shop_web: '' } } });
       expect(later.because, 'a reason that comes late').toContain('shop_web was rolled back: exit 1');

@@ -1,7 +1,14 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../../model/commands.ts';
 import type { Withdrawal } from '../../../../model/deployment.ts';
-import { commandStep, type Diagnosis, diagnosed, type NextStep, withNextSteps } from '../../../../model/diagnosis.ts';
+import {
+  commandStep,
+  type Diagnosis,
+  diagnosed,
+  type NextStep,
+  prefixed,
+  withNextSteps,
+} from '../../../../model/diagnosis.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { isReleased } from '../../../../model/stack-source.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
@@ -141,13 +148,12 @@ function withRetry(problem: Diagnosis, stack: StackSituation): Diagnosis & Pick<
 /** How to retry a failed deployment. Only `skep deploy` changes the files of a stack with `released: true`. */
 function retryStepsOf({ declared, situation }: StackSituation): readonly NextStep[] {
   const { cluster } = situation.record;
-  const isFollowing = declared.images === 'Follow';
-  const retry = (before: string) =>
-    commandStep(`${before}or `, SKEP.retry(cluster, `stack/${declared.name}`), ' retries the deployment');
+  const retry = commandStep('retry the deployment unchanged with ', SKEP.retry(cluster, `stack/${declared.name}`));
+  const newImage = declared.images === 'Follow' ? 'push a new image for the tag, or ' : '';
   return isReleased(declared)
     ? [
-        commandStep('release a correction with ', SKEP.deploy(cluster, declared.name)),
-        retry(isFollowing ? 'a new image for the tag ' : ''),
+        commandStep(`${newImage}release a correction with `, SKEP.deploy(cluster, declared.name)),
+        ...prefixed('or ', [retry]),
       ]
-    : [retry(`${isFollowing ? 'a new image for the tag, ' : ''}a change to its files `)];
+    : prefixed(`${newImage}correct the stack's files, or `, [retry]);
 }

@@ -2,6 +2,7 @@ import { SKEP } from '../../../../model/commands.ts';
 import { userOf } from '../../../../model/data/data-users.ts';
 import { databaseVersionOf, formatVersion, majorChangeOf } from '../../../../model/data/database-version.ts';
 import { copiesOfSources, isCurrent } from '../../../../model/data/volumes.ts';
+import { offerCommand } from '../../../../model/destructive-commands.ts';
 import { isoTime } from '../../../../model/iso-time.ts';
 import { dataMountsOf, isDeclaredCompatible } from '../../../../model/restart-risks.ts';
 import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/stack-record.ts';
@@ -38,7 +39,10 @@ export function majorVersionRefusal(
   if (!dataVersion || !targetVersion || majorChangeOf(dataVersion, targetVersion) === null) return undefined;
   const canUndo = situation.record.backups?.services[service.name]?.aside?.setup !== undefined;
   const advice = canUndo
-    ? `to undo the upgrade, and lose the writes since then, run ${SKEP.undoRestore(situation.record.cluster, service.name)}`
+    ? offerCommand(
+        'to undo the upgrade and all writes since then',
+        SKEP.undoRestore(situation.record.cluster, service.name),
+      )
     : `skep has no way back to that version that retains the data`;
   return `${formatVersion(dataVersion)} wrote the data of ${service.name}, which ${formatVersion(targetVersion)} cannot use; ${advice}`;
 }

@@ -65,7 +65,7 @@ describe('a version that crashes', () => {
       'skep withdrew the new version of shop_web (task: non-zero exit (1)), and the old tasks kept running',
       'the new version of shop_worker stays deployed',
       'read the log of web: skep logs demo shop_web --tail 100 --previous',
-      'a change to its files or skep retry demo --stack shop retries the deployment',
+      "correct the stack's files, or retry the deployment unchanged with skep retry demo --stack shop",
       'to roll back the other services too, which has risks, run skep rollback demo shop',
     ]);
     await runAdvice(cluster.stack()?.because ?? '', SKEP.rollback('demo', 'shop'), cluster.typeIn);
@@ -340,7 +340,7 @@ describe('a version that crashes after its old task has stopped', () => {
     await cluster.deploy(app('fails', '1', uploads), 70_000);
     const because = cluster.stack()?.because ?? '';
     expect(because).toMatch(
-      /; shop_web is down; .*not rolled back .*; to return .*skep rollback demo shop; .*retries the deployment$/,
+      /; shop_web is down; .*not rolled back .*; to return .*skep rollback demo shop; .*skep retry demo --stack shop$/,
     );
     await runAdvice(because, SKEP.rollback('demo', 'shop'), (line) => cluster.typeIn(`${line} --yes-i-know demo`));
     expect((await cluster.service('shop_web')).image).toBe('web:1');
