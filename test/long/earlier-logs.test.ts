@@ -48,7 +48,9 @@ it('skep logs reads the containers of earlier releases as one stream', async () 
 it('skep logs prints a failed start-first update after the task that outlived it', async () => {
   await onServer(`docker service update -d --no-resolve-image --update-order start-first --update-failure-action rollback \
     --health-cmd false --args 'sh -c "echo 4a; exit 1"' shop_worker`);
-  await expect.poll(() => onServer('docker service inspect shop_worker'), { interval: 1_000 }).toContain('rollback_completed');
+  await expect
+    .poll(() => onServer('docker service inspect shop_worker'), { interval: 1_000 })
+    .toContain('rollback_completed');
   const { stdout, text } = await site.skep('logs', 'worker', '--since', '48h');
   expect(stdout, text).toMatch(/3a\n3b\n(4a\n)+$/);
 });

@@ -14,7 +14,9 @@ export function describeMissingLogs(
   since: string | undefined,
   now: number,
 ): string | null {
-  const completeFrom = Math.max(...replicas.map(({ task, earlier: [oldest = task] }) => Math.min(oldest.created, task.created) * 1_000));
+  const completeFrom = Math.max(
+    ...replicas.map(({ task, earlier: [oldest = task] }) => Math.min(oldest.created, task.created) * 1_000),
+  );
   if (selected.split('.').length > 2 || timeOf(since ?? '0', now) >= completeFrom) return null;
   const subject = replicas.length > 1 ? `one replica of ${selected}` : selected;
   return `The oldest container found for ${subject} was created at ${formatUtcTime(completeFrom)}. Any older lines were deleted with their containers. To retain logs longer, see docs/guides/tasks.md`;

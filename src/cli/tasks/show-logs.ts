@@ -59,9 +59,7 @@ export async function showLogs(request: LogsRequest, connection: OpenCluster, co
     const containers = follow ? [...earlier, task] : [...earlier, task].sort((a, b) => a.created - b.created);
     // Docker applies --tail to one container, and before --until.
     if (!withHistory || !/^\d+$/.test(tail) || (earlier.length === 0 && until === undefined))
-      return runSequentially(containers, (each) =>
-        read(each, each === task ? options : optionsWithout('--follow')),
-      );
+      return runSequentially(containers, (each) => read(each, each === task ? options : optionsWithout('--follow')));
     const lines = createLogTail(Number(tail), context);
     const flags = [
       '--timestamps',

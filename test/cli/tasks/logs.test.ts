@@ -114,7 +114,9 @@ for i in 1 2 3; do case "$*" in *--timestamps*) time="2027-01-01T00:00:$n$i.0000
   });
 
   it('starts with the running task if it has outlived a failed update', async () => {
-    const harness = await aCluster({ w1: [exited('shop_web.1.failed', ago(1)), { name: 'shop_web.1.old', created: ago(9) }] });
+    const harness = await aCluster({
+      w1: [exited('shop_web.1.failed', ago(1)), { name: 'shop_web.1.old', created: ago(9) }],
+    });
     await harness.clientRuns('exit 0');
     await harness.run('logs', 'demo', 'shop_web', '--since', '2h');
     expect(await harness.calls()).toBe('logs --since=2h shop_web.1.old\nlogs --since=2h shop_web.1.failed\n');
