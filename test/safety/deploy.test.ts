@@ -31,6 +31,10 @@ it('skep deploy replaces no secret, release or rollback of production without co
   ben.git('push');
   expect(await ana.deploy({ answers: ['y'] }), 'a conflicting release').toMatchObject(refusal(1, '--replace'));
 
+  ben.git('checkout', 'HEAD~');
+  expect(await ben.deploy({ env: { SKEP_PIPELINE: 'true' } }), 'a late job').toMatchObject(refusal(1, '--replace'));
+  ben.git('checkout', '-');
+
   const change = rollbackRequestOf(stack() ?? { name: '', hash: '' });
   sim.intents.push({ id: 'r', kind: 'rollback', change, by: 'ana', at: sim.clock.now(), reason: null, until: null });
   await reconcile(8);

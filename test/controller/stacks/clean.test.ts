@@ -2,6 +2,8 @@ import { connect as connectTo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { describeExternalUsers, removeUnused } from '../../../src/controller/stacks/clean.ts';
+import { namesNeededBy, readReleases } from '../../../src/controller/stacks/release-configs.ts';
+import { encodeRelease, releaseNameOf } from '../../../src/controller/stacks/saved-release.ts';
 import { createEngine, type Engine } from '../../../src/docker/engine.ts';
 import { type StandInEngine, standInEngine } from '../../support/engine/stand-in-engine.ts';
 
@@ -40,6 +42,17 @@ describe('the cleanup after a deployment', () => {
       { Spec: { Secrets: ['used-id'] }, PreviousSpec: { Secrets: ['old-id'], Networks: ['net-id'] } },
     ];
     expect((await removed([])).gone).toEqual(['DELETE /secrets/shared-id']);
+  });
+
+  it('retains a rollback target with its secrets, and removes an expired one', async () => {
+    answers['GET /configs'] = ['old', 'shared'].map((name) => {
+      const file = { services: {}, secrets: { key: { name } } };
+      const Data = encodeRelease('shop', { file, desired: { hash: name, services: [] } } as never);
+      return { ID: `release-${name}`, Spec: { Name: releaseNameOf('shop', name), Data } };
+    });
+    const { gone } = await removed(namesNeededBy('shop', await readReleases(engine, 'shop', ['old'], NEVER)));
+    delete answers['GET /configs'];
+    expect(gone).toEqual(['DELETE /configs/release-shared', 'DELETE /secrets/shared-id', 'DELETE /networks/net-id']);
   });
 
   it('reports resources that docker could not remove yet', async () => {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { aService, aTask } from '../../../support/planner/builders.ts';
 import { ADMITTED, aSituation, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
-import { BACKUPS, decide, W1, W2, withDatabase } from './move-world.ts';
+import { BACKUPS, decide, W1, W2, withDatabase, withSwarm } from './move-world.ts';
 
 const M1 = 'demo-managers-0001';
 const outdated = (world: Situation, ...ids: readonly string[]) =>
@@ -34,6 +35,16 @@ describe('the hold on an outdated node with data', () => {
   it('names an up-to-date destination, and one way to discard', () => {
     const world = withDatabase(aSituation({ managers: 1, web: 3 }, { workers: { web: 3 }, spec: BACKUPS }), W1);
     expect(commandsOf(outdated(world, W1, W2))).toEqual(['skep move demo shop_db demo-web-0003', discard(W1)]);
+  });
+
+  it('has a step for each move that can be read alone', () => {
+    const one = withDatabase(aSituation({ managers: 1, web: 2 }, { workers: { web: 2 }, spec: BACKUPS }), W1);
+    const localData = ['rows', 'uploads'].map((name) => ({ kind: 'volume', name }) as const);
+    const two = withSwarm(withMachine(one, W1, { localData }), {
+      services: [...one.swarm.services, aService('shop_web', { localData: ['uploads'] })],
+      tasks: [...one.swarm.tasks, aTask('shop_web', `n-${W1}`)],
+    });
+    expect(decide(outdated(two, W1)).holds[0]?.release).toContain('; also move the data of shop_web: skep move');
   });
 
   it('advises backups and a higher count if there is no destination', () => {
