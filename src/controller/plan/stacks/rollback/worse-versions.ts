@@ -41,14 +41,22 @@ export const isCrashingVersion = (
   );
 
 /** Why a rollback to the release may make things worse, in any edition. Each clause can follow "because". */
-export function objectionsTo(release: HealthyRelease, { observed, liveServices }: StackSituation): readonly string[] {
+export function objectionsTo(
+  release: HealthyRelease,
+  { observed, desired, liveServices }: StackSituation,
+): readonly string[] {
   const returning = changedSince(release, liveServices).filter((service) => !isMigration(service, release));
+  const removed = Object.keys(release.services).filter(
+    (name) => !release.jobs.includes(name) && !desired.services.some((service) => service.name === name),
+  );
+  const settingsOf = (hash = '') => observed.versions?.[hash];
   const objections = returning.flatMap(({ name, labels }) => {
     if (release.crashing?.includes(name)) return `the previous version of ${name} was crashing too`;
-    const [older, newer] = [release.services[name], labels[LABEL.deployed]].map(
-      (hash) => observed.versions?.[hash ?? ''],
+    const newer = settingsOf(labels[LABEL.deployed]);
+    // A new service may be a removed one under another name.
+    const [setting] = (name in release.services ? [name] : removed).flatMap(
+      (other) => changedDatabaseSetting({ older: settingsOf(release.services[other]), newer }) ?? [],
     );
-    const setting = changedDatabaseSetting({ older, newer });
     return setting ? `the previous value of ${setting} may select another database` : [];
   });
   return [...new Set(objections)].sort();
