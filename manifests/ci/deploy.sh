@@ -29,6 +29,7 @@ export SKEP_SPECS="${SPECS:-clusters}"
 [ -z "${STATUS:-}" ] || export SKEP_STATUS="$STATUS"
 # The file that gets the line RELEASES=… for watch.sh. On GitHub, it becomes an output of the step.
 export SKEP_RELEASES_FILE="${SKEP_RELEASES_FILE:-${GITHUB_OUTPUT:-}}"
+export SKEP_RELEASED_SERVICES="$SERVICES"
 
 # If another commit is pushed first, edit the new files again. A rebase would conflict on neighboring lines.
 attempt=1

@@ -249,6 +249,27 @@ describe('deploy.sh', () => {
     },
   );
 
+  it('hands only its own stack to the job watch, although the controller deploys it with a later commit', async () => {
+    await edit((text) => `${text}    - { name: blog, compose: [stacks/blog.yaml] }\n`);
+    await writeFile(path('clusters/stacks/blog.yaml'), 'services: {web: {image: "blog:1"}}\n');
+    await run('git add clusters && git commit -qm blog && git -C origin.git fetch -q .. main:main', GIT);
+    const hook = path('origin.git/hooks/post-receive');
+    await writeFile(
+      hook,
+      (await readFile(hook, 'utf8')).replace('skep run', 'git commit --allow-empty -qm later && $&'),
+    );
+    const { deploy, watch } = pipeline('github-deploy.yml').jobs;
+    const deployed = await deployFrom(deploy.steps.at(-1).run, { IMAGE: 'web:2', GITHUB_OUTPUT: path('output') });
+    expect(deployed.code, deployed.stderr).toBe(0);
+    const output = await readFile(path('output'), 'utf8');
+    expect(output).toMatch(/^RELEASES=[\w-]+\/shop@\w+\n$/);
+
+    expect(await deployFrom(`${output.trim()} ${watch.steps.at(-1).run}`, { TIMEOUT: '1s' })).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/shop +no result after 1s: no running controller/),
+    });
+  });
+
   it("fails with the failing task's error, and prints log lines only on request", async () => {
     // The simulated tasks fail for the tag "fails".
     await writeFile(

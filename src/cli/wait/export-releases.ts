@@ -1,5 +1,7 @@
 import { appendFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { composeKeyOf } from '../../model/compose-key.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 import type { WaitTarget } from '../../operations/wait/evaluate-wait.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
@@ -8,8 +10,35 @@ interface Awaited {
   /** The cluster. */
   readonly name: string;
   readonly target: Pick<WaitTarget, 'checkedOut' | 'stacks'>;
-  /** Default: the stacks that the checked-out commit has deployed. */
+  /** Default: the stacks of `SKEP_RELEASED_SERVICES`, or else those that the checked-out commit has deployed. */
   readonly stack?: string;
+}
+
+/** @param services those whose image deploy.sh has set, by their names in Docker or in their Compose files */
+function ownStacksOf(
+  { stack, target }: Awaited,
+  { stacks = [], deployments = [] }: ClusterStatus,
+  services: readonly string[],
+) {
+  if (stack !== undefined) return stacks.filter(({ name }) => name === stack);
+  if (services.length > 0)
+    return stacks.filter((one) =>
+      one.services?.some(({ name }) => services.includes(name) || services.includes(composeKeyOf(name, one.name))),
+    );
+  // A stack's own `commit` is the one that the controller had when it sent the last service, which may be a later one.
+  return stacks.filter(({ name, commit }) =>
+    [commit, deployments.find((entry) => entry.stack === name)?.commit ?? null].some(
+      (one) => one === target.checkedOut,
+    ),
+  );
+}
+
+/** The deployments whose watch has not ended, as `CLUSTER/STACK@HASH`. */
+function releasesOf(awaited: Awaited, status: ClusterStatus, services: readonly string[]): readonly string[] {
+  const { name: cluster, target } = awaited;
+  return ownStacksOf(awaited, status, services)
+    .filter(({ name, hash, deployment }) => hash === (target.stacks?.[name] ?? hash) && deployment?.phase !== 'done')
+    .map(({ name, hash, deployment }) => `${cluster}/${name}@${deployment?.hash ?? hash}`);
 }
 
 /**
@@ -23,12 +52,9 @@ export async function exportReleases(
 ): Promise<void> {
   if (!env.SKEP_RELEASES_FILE) return;
   const releases: string[] = [];
-  for (const { name: cluster, target, stack } of awaited)
-    for (const { name, hash, commit, deployment } of (await readStatus(statusDir, cluster))?.status.stacks ?? []) {
-      const isOwn = stack === undefined ? commit === target.checkedOut : name === stack;
-      const isSameVersion = hash === (target.stacks?.[name] ?? hash);
-      if (isOwn && isSameVersion && deployment?.phase !== 'done')
-        releases.push(`${cluster}/${name}@${deployment?.hash ?? hash}`);
-    }
+  for (const one of awaited) {
+    const file = await readStatus(statusDir, one.name);
+    if (file) releases.push(...releasesOf(one, file.status, env.SKEP_RELEASED_SERVICES?.match(/\S+/g) ?? []));
+  }
   await appendFile(resolve(cwd, env.SKEP_RELEASES_FILE), `RELEASES=${releases.join(',')}\n`);
 }

@@ -14,6 +14,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
   SKEP_INSTALLED: 'set on a manager on which skep is installed: the directory with its configuration and state',
   SKEP_CONTROLLER_OF:
     "set on a [controller's own EC2 instance](../guides/aws.md): the name of its cluster. Its boot script also sets `SKEP_BUCKET`, `SKEP_INSTANCE_ID` and `SKEP_REGISTRY`",
+  SKEP_RELEASED_SERVICES: 'set by deploy.sh: `SKEP_RELEASES_FILE` gets only the stacks of these services',
   SKEP_RELEASES_FILE:
     'a file to which `skep deploy` and `skep wait` append the releases that [a pipeline watches](../guides/ci.md#fail-if-the-release-is-undone)',
   SKEP_PIPELINE:
