@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { ok } from '../../src/base/result.ts';
+import { serviceHealthOf } from '../../src/model/service/health.ts';
 import type { TaskDetail } from '../../src/model/service/inspection.ts';
 import { recyclingOf } from '../../src/model/service/recycling.ts';
 
@@ -23,4 +25,20 @@ describe('a replica that has exited with 0', () => {
     ] as TaskDetail[];
     expect(recyclingOf(tasks, () => false, NOW).recycling?.waiting).toBe(waiting);
   });
+});
+
+it.each([
+  ['Healthy', 0, { worker: 'a' }],
+  ['Failing', 1, { worker: 'a' }],
+  ['Failing', 0, {}],
+])('a worker is %s if it keeps exiting with %i, and the record expects %o', (health, exitCode, recycling) => {
+  const status = {
+    servicesBelowStrength: [],
+    notices: [{ kind: 'RecurringCrashes', subject: { name: 'worker' } }],
+    observation: {
+      record: ok({ deployments: { shop: { recycling } } }),
+      swarm: ok({ services: [{ name: 'worker', recurringCrash: { exitCode } }] }),
+    },
+  };
+  expect(serviceHealthOf({ name: 'worker', running: 1, declared: 1 }, status as never)).toBe(health);
 });

@@ -1,3 +1,4 @@
+import { exitsOnPurpose, restartsOnPurpose } from '../status/expected-exits.ts';
 import type { ServiceStatus } from '../status/service-status.ts';
 import type { ClusterStatus } from '../status/status.ts';
 
@@ -41,13 +42,15 @@ export function evaluateHealth({ running, desired, isJob, isUpdating, hasFailure
 /** The health of a service in a status file. */
 export function serviceHealthOf(service: ServiceStatus, status: ClusterStatus): ServiceHealth {
   if (status.staleSince !== undefined) return 'Unknown';
-  const { name, running, declared, cause, job = false, update, downtime } = service;
+  const { name, declared, cause, job = false, update, downtime } = service;
   if (downtime === 'planned') return 'Updating';
   const shortfall = status.servicesBelowStrength.find((other) => other.name === name);
   const isDeploying = status.stacks?.some((stack) => stack.name === service.stack && stack.state === 'Deploying');
+  // Such a worker has no shortfall between two of its runs.
+  const running = service.running === 0 && exitsOnPurpose(name, status) ? (declared ?? 1) : service.running;
   const desired = shortfall?.declared ?? (declared === null ? running : Math.min(declared, running));
   const isRestarted = status.notices?.some(
-    ({ kind, subject }) => kind === 'RecurringCrashes' && subject?.name === name,
+    ({ kind, subject }) => kind === 'RecurringCrashes' && subject?.name === name && !restartsOnPurpose(name, status),
   );
   return evaluateHealth({
     running: shortfall?.running ?? running,

@@ -9,6 +9,9 @@ import { hasExited, isServing, newestFirst, type TaskDetail } from './inspection
 /** A task that Docker has been starting for longer is missing. */
 const MAX_START_MS = 120_000;
 
+/** A task that Docker stops for its health check may exit with 0 too. */
+export const hasExitedCleanly = ({ state, unhealthy }: TaskDetail): boolean => state === 'complete' && !unhealthy;
+
 /**
  * What the tasks of a service with the restart condition `any` show. Empty unless the last exit of each replica is clean.
  * @param mayBeUnhealthy whether Docker may have stopped the task for its health check, without skep knowing
@@ -21,8 +24,8 @@ export function recyclingOf(
   const current = newestFirst(tasks).filter(({ isCurrentSpec, state }) => isCurrentSpec && state !== 'shutdown');
   const replicas = [...groupedBy(current, ({ name }) => name).values()].filter((replica) => replica.some(hasExited));
   const isClean = (task: TaskDetail | undefined): boolean =>
-    task?.state === 'complete' &&
-    !task.unhealthy &&
+    task !== undefined &&
+    hasExitedCleanly(task) &&
     !mayBeUnhealthy(task) &&
     (task.engineRestart ?? 'before') === 'before';
   if (replicas.length === 0 || !replicas.every((replica) => isClean(replica.find(hasExited)))) return {};

@@ -3,7 +3,9 @@ import { describeProblem, type Problem } from '../../model/problem.ts';
 import { type Cause, diagnose } from '../../model/service/diagnosis.ts';
 import { failingTaskOf } from '../../model/service/failure.ts';
 import { hasExited, isServing, type ServiceInspection, type TaskDetail } from '../../model/service/inspection.ts';
+import { hasExitedCleanly } from '../../model/service/recycling.ts';
 import { planRestart, type RestartPlan, type RestartUpdate } from '../../model/service/restart.ts';
+import { exitsOnPurpose } from '../../model/status/expected-exits.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceView } from '../../model/swarm/swarm-view.ts';
@@ -153,12 +155,14 @@ export async function awaitRestart(
     if (!firstSeen.has(key)) firstSeen.set(key, clock.monotonic());
     return clock.monotonic() - (firstSeen.get(key) ?? 0);
   };
+  const mayExit = exitsOnPurpose(started.service, access.file.status);
   let last = '';
   for (; ; await clock.sleep(POLL_MS, signal)) {
     const inspected = await services.inspect(clusterOf(access), started.service, signal);
     if (!inspected.ok && inspected.problem.kind === 'gone') return failed(`${started.service} was removed`);
     if (inspected.ok) {
-      const { progress, outcome } = evaluateRestart(inspected.value, started, ageOf);
+      const inspection = mayExit ? await withExitReasons(access, inspected.value, signal) : inspected.value;
+      const { progress, outcome } = evaluateRestart(inspection, started, ageOf, mayExit);
       const text = `${progress.restarted} of ${progress.total} tasks were restarted`;
       if (text !== last) onProgress?.(progress);
       last = text;
@@ -182,26 +186,32 @@ const failed = (message: string, task: TaskDetail | null = null): Failure => ({
   task,
 });
 
+/** @param mayExit the service exits with 0 on purpose, so a replica that has done so counts as restarted */
 function evaluateRestart(
   inspection: ServiceInspection,
   { forceUpdate, dataNodes, earlierTasks }: StartedRestart,
   ageOf: (task: TaskDetail) => number,
+  mayExit: boolean,
 ): { readonly progress: RestartProgress; readonly outcome: RestartOutcome | null } {
   const { service, update, tasks, monitorMs } = inspection;
   const fresh = tasks.filter((task) => task.forceUpdate >= forceUpdate && !earlierTasks.includes(task.id));
-  const serving = fresh.filter(isServing);
+  const recycled = mayExit ? fresh.filter(hasExitedCleanly) : [];
+  const running = fresh.filter((task) => isServing(task) && !recycled.some(({ name }) => name === task.name));
+  const serving = [...running, ...new Map(recycled.map((task) => [task.name, task])).values()];
   const wanted = tasks.filter(({ desired }) => desired !== 'shutdown' && desired !== 'remove');
   const total = service.replicas ?? new Set(wanted.map(({ name }) => name)).size;
   const progress = { restarted: serving.length, total };
   const result = (outcome: RestartOutcome | null) => ({ progress, outcome });
-  const ages = serving.map(ageOf);
+  const ages = running.map(ageOf);
   const crashed =
-    fresh.find((task) => hasExited(task) && task.state !== 'shutdown' && task.desired !== 'remove') ?? null;
+    fresh.find(
+      (task) => hasExited(task) && task.state !== 'shutdown' && task.desired !== 'remove' && !recycled.includes(task),
+    ) ?? null;
   if (update === 'rolling-back' || update === 'rolled-back' || service.forceUpdate < forceUpdate)
     return result(failed('Docker rolled the restart back', crashed));
   if (crashed?.state === 'complete' && service.restart !== 'any') return result(failed('a new task exited', crashed));
   if (crashed) return result(failed('a new task failed', crashed));
-  if (update === 'paused') return result(failed('Docker paused the restart'));
+  if (update === 'paused' && recycled.length === 0) return result(failed('Docker paused the restart'));
   const stuck = fresh.find((task) => task.state === 'pending' && task.error && ageOf(task) > UNSCHEDULABLE_MS);
   if (stuck) return result(failed('a new task cannot be scheduled', stuck));
   const isReplaced = total > 0 && serving.length >= total && wanted.every((task) => fresh.includes(task));

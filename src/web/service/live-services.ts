@@ -81,9 +81,11 @@ export function createLiveServices(dependencies: WebDependencies, closed: AbortS
     async find(cluster, name) {
       const stored = CLUSTER_NAME.test(cluster) ? await readStatus(paths.status, cluster) : null;
       if (stored === null || !serviceNamesOf(stored.status).includes(name)) return null;
-      // The observation is most of the file, and nothing here needs it.
+      // The observation is most of the file, and only the queries need its record.
       const file = { ...stored, status: { ...stored.status, observation: null } };
-      return { key: `${cluster}/${name}`, name, file, access: await accessTo(file) };
+      const { record } = (stored.status.observation ?? {}) as { readonly record?: unknown };
+      const access = await accessTo({ ...file, status: { ...file.status, observation: { record } } });
+      return { key: `${cluster}/${name}`, name, file, access };
     },
     details(service, options) {
       const lastKnown = (reason: string) => lastKnownDetails(service.name, service.file.status, reason);

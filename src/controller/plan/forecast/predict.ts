@@ -382,6 +382,10 @@ function predictStep(observed: Observed, step: Step, desired: Desired): Observed
       return withService(observed, step.service, (s) => ({
         ...(home !== undefined && withPinnedNode(s, home)),
         ...(replicas !== undefined && { replicas }),
+        // Any update resumes a paused one.
+        ...(s.deployment?.recycling?.isPaused && {
+          deployment: { ...s.deployment, recycling: { waiting: s.deployment.recycling.waiting, isExpected: true } },
+        }),
       }));
     }
     case 'restart-service':

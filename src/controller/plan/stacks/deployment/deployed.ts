@@ -1,6 +1,7 @@
 import { SKEP } from '../../../../model/commands.ts';
 import { commandStep, withNextSteps } from '../../../../model/diagnosis.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
+import { restingReplicasOf } from '../../../../model/service/recycling.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { recheckAfter, SLOW_RECHECK_MS } from '../../situation.ts';
@@ -107,8 +108,10 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     awaitSecondCrash(stack, stackRecord);
   if (unfinished !== null) return unfinished;
   const { running, declared: desiredCount } = taskCounts;
-  const summary =
-    desiredCount === 0 ? 'no long-running tasks are expected' : `${running} of ${desiredCount} tasks running`;
+  const idle = longRunning.some(restingReplicasOf)
+    ? 'its workers are between two runs'
+    : 'no long-running tasks are expected';
+  const summary = desiredCount === 0 ? idle : `${running} of ${desiredCount} tasks running`;
   const jobProblem = firstJobProblem(scheduledJobs, stack);
   const healthy =
     jobProblem === null
