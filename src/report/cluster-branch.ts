@@ -31,7 +31,8 @@ export function clusterBranch(file: StatusFile, now: number, isFull = false): Br
   const { status } = file;
   const { sign, tone } = headlineOf(status);
   if (status.phase === 'Deleted') return branch(sign, ...headOf(file), tone);
-  const reason = describeLostQuorum(status) ?? withoutStackHolds(statusReasonOf(status), status);
+  const reason =
+    describeLostQuorum(status) ?? withoutFailedReleases(withoutStackHolds(statusReasonOf(status), status), status);
   const reasonBranches = reason === '' ? [] : [branch('', reason, '', tone === 'good' ? 'dim' : tone)];
   const children = [
     ...reasonBranches,
@@ -189,6 +190,13 @@ export function nodesReady({ pools }: ClusterStatus): string {
 /** For a view that shows each stack's hold in full elsewhere. */
 export const withoutStackHolds = (reason: string, { stacks = [] }: ClusterStatus): string =>
   stacks.reduce((text, { state, because }) => (state === 'Held' ? text.replace(`: ${because}`, '') : text), reason);
+
+/** The stack's own row has the cause and the steps. */
+const withoutFailedReleases = (reason: string, { stacks = [] }: ClusterStatus): string =>
+  stacks.reduce(
+    (text, { deployment, because }) => (deployment?.cause ? text.replace(`: ${because}`, '') : text),
+    reason,
+  );
 
 /** The move of a service and its data to another node. */
 export const moveBranches = ({ move }: ClusterStatus): Branch[] => {

@@ -48,7 +48,7 @@ it.each([
   {
     name: 'crashing-service',
     create: aCrashingService,
-    first: /^Next step:\s+read the last log lines/,
+    first: /^Next step:\s+to return to the last healthy deployment, run skep rollback/,
     buttons: ['Roll back shop', 'Retry'],
   },
   { name: 'site-down', create: aSiteThatIsDown, first: /^Next step:\s+read the log/, buttons: [] },

@@ -74,7 +74,7 @@ async function versionAfterReboot(): Promise<string> {
 }
 
 const crash = (text: string): string => `import missing\n${text}`;
-const withdrew = (service: string) => expect.stringContaining(`withdrew the new version of crm_${service}`);
+const withdrew = (service: string) => expect.stringMatching(`withdrew the new version of [\\w, ]*crm_${service}`);
 
 beforeAll(async () => {
   site = await startOneNodeSite('crm', 9, [HOST]);

@@ -177,6 +177,15 @@ it('a failed AWS update links to its stack, and its button retries nothing else'
   expect(sim.intents).toMatchObject([{ kind: 'retry', subject: 'rollout' }]);
 });
 
+it('every view of a release whose service is down starts with the rollback', async () => {
+  const { cluster, web } = await aCrashingService();
+  for (const path of ['/', '/clusters/demo/stacks/shop', '/clusters/demo/services/shop_web']) {
+    const page = await cluster.during(web.text(path, ADA), { reconcile: false });
+    expect(/Next step:.{0,100}/s.exec(textOf(page))?.[0], path).toContain('skep rollback demo shop');
+  }
+  expect((await cluster.skep('explain', 'demo', 'shop_web')).stdout).toMatch(/Next step .*skep rollback demo shop/);
+});
+
 it('a failed release offers no rollback that skep would refuse', async () => {
   const { cluster, web } = await aCrashingService();
   const file = cluster.sim.status();

@@ -43,23 +43,28 @@ export const addExplain: AddCommand = ({ register, context, action }) => {
 };
 
 async function diagnoseService(cluster: string, service: string, paths: Paths, context: CliContext): Promise<number> {
-  const [{ withService }, { explainService }, { readFailureOutput, readStartingOutput }, { redactOutput }] =
-    await Promise.all([
-      import('../services/with-service.ts'),
-      import('../services/explain-service.ts'),
-      import('../../operations/services/logs.ts'),
-      import('../services/redact-output.ts'),
-    ]);
+  const [
+    { withService },
+    { explainService },
+    { readFailureOutput, readStartingOutput },
+    { redactOutput },
+    { blamedTaskOf },
+  ] = await Promise.all([
+    import('../services/with-service.ts'),
+    import('../services/explain-service.ts'),
+    import('../../operations/services/logs.ts'),
+    import('../services/redact-output.ts'),
+    import('../../operations/services/details.ts'),
+  ]);
   const { stdout, env, clock, signal } = context;
   return withService({ cluster, service, paths }, context, async (details, access) => {
-    // A withdrawn task that never became healthy has the output of its health check instead.
-    const failedTask =
-      details.failingTask ??
-      details.respondingTask ??
-      (details.withdrawnTask?.state === 'failed' && details.withdrawnTask);
-    const raw = failedTask
-      ? await readFailureOutput(access, failedTask, signal)
-      : { lines: [], hint: null, healthCheckOutput: await readStartingOutput(access, details, signal) };
+    const task = blamedTaskOf(details);
+    const log = task
+      ? await readFailureOutput(access, task, signal)
+      : { lines: [], hint: null, healthCheckOutput: null };
+    // A task that never became healthy has not failed, but the output of its health check says why.
+    const hasFailed = details.failingTask || task?.state === 'failed';
+    const raw = hasFailed ? log : { ...log, healthCheckOutput: await readStartingOutput(access, details, signal) };
     const output = await redactOutput(raw, { cluster, service: details, paths }, context);
     const layout = { now: clock.now(), width: widthOf(stdout, env), paint: paintFor(stdout, env) };
     print(context, explainService(cluster, details, output, layout, access.file.status.imageLabels));

@@ -3,7 +3,7 @@ import { type ImageLabels, withImageLabels } from '../../model/image-names.ts';
 import type { Cause } from '../../model/service/diagnosis.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { TaskDetail } from '../../model/service/inspection.ts';
-import type { ServiceDetails } from '../../operations/services/details.ts';
+import { blamedTaskOf, type ServiceDetails } from '../../operations/services/details.ts';
 import type { FailureOutput } from '../../operations/services/logs.ts';
 import type { Paint } from '../../report/paint.ts';
 import { printable, printableDeep } from '../../report/printable.ts';
@@ -34,7 +34,7 @@ export function explainService(
   labels?: ImageLabels,
 ): readonly string[] {
   const { name, health, running, desired, update, cause, tasks, unavailable } = details;
-  const failingTask = details.failingTask ?? details.respondingTask ?? details.withdrawnTask;
+  const failingTask = blamedTaskOf(details);
   const { now, paint } = layout;
   const { sign, tone } = SERVICE_STYLE[health];
   const counts = desired === null || health === 'Missing' ? '' : `  ${running} of ${desired} tasks running`;
@@ -46,7 +46,7 @@ export function explainService(
       [['Not observed', unavailable && `${unavailable.replace(/\.$/, '')}. This is the last known state`]],
       layout,
     ),
-    fields([...diagnosisFields(cause, output), ...stackFields(details)], layout),
+    fields([...diagnosisFields(cause, output, details.outageStep?.text), ...stackFields(details)], layout),
     failingTask && output ? excerptLines(failingTask, output, now) : [],
     fields(settingFields(details, now, labels), layout),
     shown.length > 0 ? tasksTable(shown, null, now, Number.POSITIVE_INFINITY, labels) : [],
@@ -63,14 +63,15 @@ export const explainFailure = (
   layout: Layout,
 ): readonly string[] => [...fields(diagnosisFields(cause, output), layout), ...excerptLines(task, output, layout.now)];
 
-function diagnosisFields(cause: Cause | null, output: FailureOutput | null): readonly Field[] {
+function diagnosisFields(cause: Cause | null, output: FailureOutput | null, firstStep?: string): readonly Field[] {
   const { hint, healthCheckOutput } = output ?? {};
   if (!cause) return [['Health check', healthCheckOutput]];
   return [
     ['Cause', hint?.meaning ? `${cause.message}: ${hint.meaning}` : cause.message],
     ['From its log', hint?.line],
     ['Health check', healthCheckOutput],
-    ['Next step', hint?.nextStep ?? cause.nextStep],
+    ['Next step', firstStep],
+    [firstStep ? 'Then' : 'Next step', hint?.nextStep ?? cause.nextStep],
   ];
 }
 

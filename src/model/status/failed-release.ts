@@ -36,6 +36,14 @@ function hasOutage({ name, deployment, rollbackTargets }: Stack, { services = []
   return services.some((one) => isDown(one) && rollbackTargets?.[0]?.steps.some(({ service }) => service === one.name));
 }
 
+const FAILED_STATES: readonly Stack['state'][] = ['Failed', 'RolledBack', 'Degraded'];
+
+/** The stack's first step, if its release has caused an outage. A view shows it before the advice for any one service. */
+export function outageStepOf(stack: Stack, facts: Facts): NextStep | undefined {
+  const hasFailed = FAILED_STATES.includes(stack.state) && failedServicesOf(stack, facts.deployments).length > 0;
+  return hasFailed && hasOutage(stack, facts) ? stack.nextSteps?.find(({ losesData }) => !losesData) : undefined;
+}
+
 interface FirstStep {
   readonly step: NextStep;
   /** True: the step only shows the log of a failed service. */
@@ -45,8 +53,10 @@ interface FirstStep {
 /** First end an outage, then correct a known cause, or else find it. Undefined if the stack's own order stands. */
 export function firstStepOf(cluster: string, stack: Stack, facts: Facts): FirstStep | undefined {
   const { name, state, nextSteps = [], rollback, rolledBack = [], deployment } = stack;
-  const [failed] = failedServicesOf(stack, facts.deployments);
-  if (!failed || !['Failed', 'RolledBack', 'Degraded'].includes(state)) return undefined;
+  // A rollback removes a new service together with its log.
+  const exists = (service: string): boolean => facts.services?.some((one) => one.name === service) ?? true;
+  const failed = failedServicesOf(stack, facts.deployments).find(exists);
+  if (!failed || !FAILED_STATES.includes(state)) return undefined;
   const offered = (wanted: string) => nextSteps.find(({ command, losesData }) => command === wanted && !losesData);
   const undo = offered(SKEP.rollback(cluster, name));
   if (undo && hasOutage(stack, facts)) return { step: undo };

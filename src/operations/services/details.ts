@@ -1,4 +1,5 @@
 import { mapLimit } from '../../base/concurrency.ts';
+import type { NextStep } from '../../model/diagnosis.ts';
 import { imageHiderOf, servicesWithHiddenImage } from '../../model/linked-images.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { blockedCause, HANGING } from '../../model/service/blocked.ts';
@@ -16,10 +17,12 @@ import {
   type TaskUsage,
   type UpdateState,
 } from '../../model/service/inspection.ts';
+import { hasExitedCleanly, recyclingOf } from '../../model/service/recycling.ts';
 import { planRestart } from '../../model/service/restart.ts';
 import { mapStrings } from '../../model/spec-secrets.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
-import { failedServicesOf } from '../../model/status/failed-release.ts';
+import { exitsOnPurpose } from '../../model/status/expected-exits.ts';
+import { failedServicesOf, outageStepOf } from '../../model/status/failed-release.ts';
 import type { ServiceChange } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { withdrawnServicesOf } from '../../model/status/withdrawn-services.ts';
@@ -45,6 +48,8 @@ export interface ServiceDetails {
   readonly withdrawnTask?: TaskDetail;
   /** A running task of a version that has failed an HTTP check. */
   readonly respondingTask?: TaskDetail;
+  /** Its release has caused an outage, so this step of its stack precedes the step of its cause. */
+  readonly outageStep?: NextStep;
   readonly image: {
     /** Null if skep does not manage the service's stack. */
     readonly declared: string | null;
@@ -107,6 +112,10 @@ export async function readServiceDetails(
   return isUnknown ? null : lastKnownDetails(name, status, describeProblem(inspected.problem));
 }
 
+/** The task whose log explains why the service fails, or why its last version was undone. */
+export const blamedTaskOf = ({ failingTask, respondingTask, withdrawnTask }: ServiceDetails): TaskDetail | undefined =>
+  failingTask ?? respondingTask ?? withdrawnTask;
+
 /** What the status alone knows about a service. */
 export const lastKnownDetails = (name: string, status: ClusterStatus, unavailable: string): ServiceDetails => ({
   ...detailsFromStatus(name, status),
@@ -120,8 +129,10 @@ function detailsFromStatus(name: string, status: ClusterStatus, stackName?: stri
     (other) => other.services?.some((service) => service.name === name) || other.name === stackName,
   );
   const declared = stack?.services?.find((service) => service.name === name);
+  const outageStep = stack && failedServicesOf(stack, status.deployments).includes(name) && outageStepOf(stack, status);
   return {
     name,
+    ...(outageStep && { outageStep }),
     health: 'Unknown',
     unavailable: null,
     running: row?.running ?? 0,
@@ -145,11 +156,13 @@ function detailsFromStatus(name: string, status: ClusterStatus, stackName?: stri
 
 function liveDetails(
   inspection: ServiceInspection,
-  failingTask: TaskDetail | null,
+  lastFailure: TaskDetail | null,
   { file: { status, metadata }, clock }: ServiceAccess,
 ): ServiceDetails {
   const { service, update, tasks, nodes, digest, ports, mounts } = inspection;
   const known = detailsFromStatus(service.name, status, service.labels[STACK_LABEL]);
+  const { recycling } = exitsOnPurpose(service.name, status) ? recyclingOf(tasks, () => false, clock.now()) : {};
+  const failingTask = recycling && lastFailure && hasExitedCleanly(lastFailure) ? null : lastFailure;
   // Only the controller can tell a server that Docker has stopped from a script that has finished.
   const stopped = known.cause?.reason === 'Exited' ? known.cause : null;
   const serving = tasks.filter(isServing);
@@ -167,8 +180,8 @@ function liveDetails(
         ({ name, failure }) => name === service.name && failure === 'CheckFailed' && !isJob,
       ),
   );
-  const hasFailure =
-    failingTask !== null || isHanging || failsCheck || (!isJob && (update === 'paused' || update === 'rolled-back'));
+  const isStopped = (update === 'paused' && !recycling) || update === 'rolled-back';
+  const hasFailure = failingTask !== null || isHanging || failsCheck || (!isJob && isStopped);
   const isUpdating = downtime === 'planned' || (service.updating && (downtime !== 'overdue' || counts.running > 0));
   const idleCause = counts.running === 0 ? (idleCauseOf(inspection, clock.now()) ?? stopped) : null;
   const cause = failingTask ? diagnose(failingTask, nodes) : (idleCause ?? (isHanging ? HANGING : null));
@@ -188,7 +201,13 @@ function liveDetails(
   return {
     ...known,
     ...counts,
-    health: evaluateHealth({ ...counts, isJob, isUpdating, hasFailure }),
+    health: evaluateHealth({
+      ...counts,
+      running: counts.running + (recycling?.waiting ?? 0),
+      isJob,
+      isUpdating,
+      hasFailure,
+    }),
     update,
     cause: cause && blockedCause(cause, blockedBy),
     failingTask,

@@ -1,13 +1,13 @@
 import { type Cause, diagnoseOomKill } from '../../model/service/diagnosis.ts';
 import { newestFirst, type TaskDetail } from '../../model/service/inspection.ts';
 import { clusterOf, type ServiceAccess } from './access.ts';
-import type { ServiceDetails } from './details.ts';
+import { blamedTaskOf, type ServiceDetails } from './details.ts';
 import { hasLog } from './logs.ts';
 
 /** The task whose log explains why a release of the service failed. It may still run, as php-fpm does after a fatal error. */
-export function suspectTaskOf({ failingTask, withdrawnTask, tasks }: ServiceDetails): TaskDetail | undefined {
-  const current = newestFirst(tasks).filter((task) => task.isCurrentSpec && hasLog(task));
-  return failingTask ?? withdrawnTask ?? current.find(({ state }) => state === 'failed') ?? current[0];
+export function suspectTaskOf(details: ServiceDetails): TaskDetail | undefined {
+  const current = newestFirst(details.tasks).filter((task) => task.isCurrentSpec && hasLog(task));
+  return blamedTaskOf(details) ?? current.find(({ state }) => state === 'failed') ?? current[0];
 }
 
 /**

@@ -22,10 +22,10 @@ import { ActivityPanels } from './activity.tsx';
 import { CloudFormationStacks } from './cloudformation.tsx';
 import { Backups, Jobs } from './data-tables.tsx';
 import { Deployments } from './deployments.tsx';
-import { FailedReleaseCard } from './failed-release.tsx';
+import { ProblemsAndReleases } from './failed-release.tsx';
 import { adviceOf, failedReleasesOf, problemItemsOf } from './findings.ts';
 import { Nodes } from './nodes.tsx';
-import { Advice, Problems } from './problems.tsx';
+import { Advice } from './problems.tsx';
 import { NextSteps, RolloutProgress } from './progress.tsx';
 import { Services, Stacks } from './service-tables.tsx';
 import { Sites } from './sites.tsx';
@@ -123,10 +123,12 @@ export const ClusterPage = (props: ClusterProps) => {
         </>
       ) : (
         <>
-          <Problems cluster={name} problems={problems} now={now} />
-          {failedReleases.map((release) => (
-            <FailedReleaseCard {...release} cluster={name} status={status} mayAct={viewer.mayAct} />
-          ))}
+          <ProblemsAndReleases
+            cluster={name}
+            releases={failedReleases}
+            mayAct={viewer.mayAct}
+            {...{ status, problems, now }}
+          />
           {laterHolds.map(cardOf)}
           <RolloutProgress status={status} />
           <NextSteps status={status} />

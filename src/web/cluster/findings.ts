@@ -5,6 +5,7 @@ import { catalogRowOf } from '../../model/problems/catalog.ts';
 import type { ClusterProblem } from '../../model/problems/cluster-problem.ts';
 import { problemsOf } from '../../model/problems/collect.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
+import { outageStepOf } from '../../model/status/failed-release.ts';
 import type { ServiceChange } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { ReportedDeployment } from '../../model/status/trends.ts';
@@ -41,6 +42,8 @@ export interface AdviceGroup {
 export interface FailedRelease {
   readonly stack: StackStatus;
   readonly deployment: ReportedDeployment;
+  /** True: its step ends an outage, so it precedes the problems that the outage causes. */
+  readonly hasOutage: boolean;
 }
 
 /** The failing stacks whose latest deployment is blamed for a problem. */
@@ -51,7 +54,9 @@ export function failedReleasesOf(status: ClusterStatus, problems = problemsOf(st
   const blamed = problems.flatMap((problem) => causingDeployment(status, problem, rootOf(problem, problems)) ?? []);
   return failing.flatMap((stack) => {
     const deployment = blamed.find((candidate) => candidate.stack === stack.name);
-    return deployment?.result === 'Failed' || deployment?.result === 'RolledBack' ? { stack, deployment } : [];
+    return deployment?.result === 'Failed' || deployment?.result === 'RolledBack'
+      ? { stack, deployment, hasOutage: outageStepOf(stack, status) !== undefined }
+      : [];
   });
 }
 

@@ -11,9 +11,9 @@ import { stackPath } from '../table.tsx';
 import { Relative, Timed } from '../time.tsx';
 import { Backups, Jobs } from './data-tables.tsx';
 import { Deployments, RollbackLink } from './deployments.tsx';
-import { FailedReleaseCard } from './failed-release.tsx';
+import { ProblemsAndReleases } from './failed-release.tsx';
 import { adviceOf, failedReleasesOf, problemItemsOf } from './findings.ts';
-import { Advice, Problems } from './problems.tsx';
+import { Advice } from './problems.tsx';
 import { Services, stackStateOf } from './service-tables.tsx';
 import { Sites } from './sites.tsx';
 import { Volumes } from './volumes.tsx';
@@ -74,8 +74,7 @@ export const StackPage = ({ file: { status, ...rest }, stack, viewer, alive }: S
           <Timed text={capitalizeSentence(sentenceOf({ cause, details }))} />
         </p>
       )}
-      <Problems cluster={cluster} problems={problems} now={now} />
-      {failed && <FailedReleaseCard {...failed} cluster={cluster} status={status} mayAct={mayAct} />}
+      <ProblemsAndReleases releases={failed ? [failed] : []} {...{ cluster, status, problems, mayAct, now }} />
       {holds.map((hold) => (
         <HoldCard name={cluster} hold={hold} viewer={viewer} />
       ))}

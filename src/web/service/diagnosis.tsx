@@ -5,7 +5,7 @@ import { stepOfCause } from '../../model/service/diagnosis.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { withdrawnServicesOf } from '../../model/status/withdrawn-services.ts';
-import type { ServiceDetails } from '../../operations/services/details.ts';
+import { blamedTaskOf, type ServiceDetails } from '../../operations/services/details.ts';
 import { type FailureOutput, hasLog } from '../../operations/services/logs.ts';
 import { SERVICE_STYLE } from '../../report/services.ts';
 import { capitalizeSentence } from '../hold-card.tsx';
@@ -36,15 +36,16 @@ export const Diagnosis = ({ details, status, output, locked, now }: DiagnosisPro
   const explanation = explain(details, status);
   if (explanation === null) return null;
   const { cause: message, nextSteps = [] } = explanation;
-  const { health } = details;
-  const failingTask = details.failingTask ?? details.withdrawnTask;
+  const { health, outageStep } = details;
+  const failingTask = blamedTaskOf(details);
   const { hint, healthCheckOutput, lines = [] } = output ?? {};
+  const steps = hint?.nextStep ? [{ text: hint.nextStep }] : nextSteps;
   return (
     <section class={`diagnosis is-${SERVICE_STYLE[health].tone === 'bad' ? 'bad' : 'warn'}`} id="diagnosis">
       <h2>
         <Timed text={capitalizeSentence(hint?.meaning ? `${message}: ${hint.meaning}` : message)} />
       </h2>
-      <Steps of={hint?.nextStep ? [{ text: hint.nextStep }] : nextSteps} />
+      <Steps of={outageStep ? [outageStep, ...steps.filter(({ text }) => text !== outageStep.text)] : steps} />
       {healthCheckOutput && (
         <p>
           <b>Health check output:</b> <code>{healthCheckOutput}</code>
@@ -54,8 +55,8 @@ export const Diagnosis = ({ details, status, output, locked, now }: DiagnosisPro
       {failingTask && lines.length > 0 && (
         <>
           <p class="quiet">
-            Last lines of {failingTask.name} on {failingTask.node}, which exited{' '}
-            <Relative at={failingTask.changedAt} now={now} />
+            Last lines of {failingTask.name} on {failingTask.node}, which{' '}
+            {failingTask.state === 'running' ? 'started' : 'exited'} <Relative at={failingTask.changedAt} now={now} />
           </p>
           <pre class="console">
             {lines.map(({ stream, text }) => (

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Context, Hono } from 'hono';
-import { lastKnownDetails, type ServiceDetails } from '../../operations/services/details.ts';
+import { blamedTaskOf, lastKnownDetails, type ServiceDetails } from '../../operations/services/details.ts';
 import type { FailureOutput } from '../../operations/services/logs.ts';
 import { printable, printableDeep } from '../../report/printable.ts';
 import { serviceRowsOf } from '../../report/services.ts';
@@ -40,7 +40,7 @@ export function addServicePages(app: Hono<WebEnv>, { clock, fleet }: WebDependen
     const live = await services.details(service);
     const details = live ?? whileLoading(service);
     const { tasks } = details;
-    const failingTask = details.failingTask ?? details.withdrawnTask;
+    const failingTask = blamedTaskOf(details);
     const usage = await services.usage(service, tasks);
     const output =
       mayAct && failingTask

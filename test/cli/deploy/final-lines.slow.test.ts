@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { ok } from '../../../src/base/result.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import { routesOf } from '../../../src/model/sites/route.ts';
+import type { Services } from '../../../src/providers/services.ts';
 import { aProjectWithController } from '../support/deploy-controller.ts';
 import { aReleasedTeam, aTeam, composeWith } from '../support/team.ts';
 
@@ -80,6 +82,23 @@ describe('the last lines of skep deploy', () => {
       'log of shop_worker:',
       'Next: correct web and worker',
     ]);
+  });
+
+  it('name an out-of-memory kill that only the node knows of, with the limit', async () => {
+    const { ana, sim, reconcile } = await aReleasedTeam(composeOf(0));
+    const { inspect } = sim.provider.services as Services;
+    Object.assign(sim.provider.services as Services, {
+      containerState: async () => ok({ oomKilled: true, unhealthy: false, healthCheckOutput: null }),
+      async inspect(...args) {
+        const found = await inspect(...args);
+        if (!found.ok) return found;
+        return ok({ ...found.value, tasks: found.value.tasks.map((task) => ({ ...task, memoryLimitBytes: 2 ** 26 })) });
+      },
+    } satisfies Partial<Services>);
+    await reconcile(5);
+    await ana.commit('Crash', composeOf(1, { web: FAILS }));
+    const { output } = await ana.deploy();
+    expect(output.match(/.*out of memory.*/g), output).toEqual([expect.stringMatching(/shop_web.*limit of 64 MiB/)]);
   });
 
   it('are at most 12 on a terminal, apart from the build and the changes, for seven services and three routes', async () => {

@@ -1,4 +1,5 @@
 import type { DeploymentRecord } from '../../../../model/deployment.ts';
+import { diagnoseOomKill } from '../../../../model/service/diagnosis.ts';
 import { RECOVERY_MS } from '../../../../model/service/failure.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
@@ -104,6 +105,12 @@ function countedCrashesOf(
   );
 }
 
+/** Follows the word "tasks". */
+export const describeCrash = ({ failure }: ServiceView): string =>
+  failure?.oomKilled
+    ? `ran ${diagnoseOomKill(failure).message}`
+    : `crashed${failure?.exitCode ? ` with exit code ${failure.exitCode}` : ''}`;
+
 /** One verdict for each of these services that has crashed often enough. Empty before edition 2, and in a rollback. */
 export function crashVerdictsOf(
   services: readonly ServiceView[],
@@ -114,13 +121,13 @@ export function crashVerdictsOf(
   const { now } = stack.situation;
   if (!hasSafeDefaults(stack) || stack.observed.rollback || deployment?.hash !== stack.desired.hash) return [];
   return services.flatMap((service) => {
-    const { name, failure } = service;
+    const { name } = service;
     const change = deployment.services[name];
     if (!change || !service.deployment?.crashedAt || !hasDesiredVersion(service, stack)) return [];
     const times = countedCrashesOf(service, stack, record, deployment).map(({ at }) => at);
     if (times.length < (isGivenUp(service) ? 1 : 2)) return [];
     const seenAt = change.failure && !change.failure.isBystander ? change.failure.at : now;
-    const cause = `tasks of ${name} crashed${failure?.exitCode ? ` with exit code ${failure.exitCode}` : ''}`;
+    const cause = `tasks of ${name} ${describeCrash(service)}`;
     const firstAt = Math.min(seenAt, ...times);
     const isBurst = !isGivenUp(service) && Math.max(...times) - firstAt < UNNOTICED_OUTAGE_MS;
     if (isBurst && now - firstAt >= BURST_PATIENCE_MS) return [];

@@ -1,3 +1,4 @@
+import { groupedBy } from '../../../../base/grouped-by.ts';
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../../model/commands.ts';
 import type { Withdrawal } from '../../../../model/deployment.ts';
@@ -77,14 +78,14 @@ export function evaluateStoppedUpdates(
   if (paused.length === 0 && Object.keys(rolledBack).length === 0 && !hasWithdrawals) return null;
   const withCause = (summary: string, error = ''): string =>
     error === '' ? summary : `${summary}: ${explainTaskError(error)}`;
-  const problems = services.flatMap((service) => {
+  const problems = services.flatMap((service): Problem | [] => {
     const { name, deployment } = service;
     const { running, declared: wanted } = taskCountsOf([service], swarm);
     const isShort = !isJob(service) && isUnderReplicated(service, swarm);
     const share = isShort ? running / wanted : 1;
     const counts = `${running} of ${wanted} tasks running`;
     const withdrawal = withdrawalOf(service, stack, current);
-    if (withdrawal) return { share, text: describeWithdrawal(service, withdrawal, isShort) };
+    if (withdrawal) return { share, withdrawn: name, text: describeWithdrawal(service, withdrawal, isShort) };
     if (name in rolledBack) return { share, text: withCause(`${name} was rolled back`, rolledBack[name]) };
     if (!paused.includes(service)) return isShort ? { share, text: `${name} has ${counts}` } : [];
     // A task that started after the last failure may be about to crash too.
@@ -98,7 +99,7 @@ export function evaluateStoppedUpdates(
   const removed = Object.entries(rolledBack)
     .filter(([name]) => !services.some((service) => service.name === name))
     .map(([name, error]) => withCause(`${name} was rolled back`, error));
-  const texts = [...problems.sort((a, b) => a.share - b.share).map(({ text }) => text), ...removed];
+  const texts = [...describeProblems(problems), ...removed];
   const more = texts.length > MAX_NAMED_SERVICES ? [`${texts.length - MAX_NAMED_SERVICES} more affected`] : [];
   const clauses = [...texts.slice(0, MAX_NAMED_SERVICES), ...more];
   const errors = [
@@ -113,7 +114,24 @@ export function evaluateStoppedUpdates(
   };
 }
 
-function describeWithdrawal({ name, deployment }: ServiceView, { at, why }: Withdrawal, isShort: boolean): string {
+interface Problem {
+  /** The share of the service's tasks that run. */
+  readonly share: number;
+  /** The service's name, if it is withdrawn. `text` then follows that name. */
+  readonly withdrawn?: string;
+  readonly text: string;
+}
+
+/** Worst first. Services that were withdrawn for the same cause, and with the same result, share one clause. */
+function describeProblems(problems: readonly Problem[]): readonly string[] {
+  const sorted = problems.toSorted((a, b) => a.share - b.share);
+  return [...groupedBy(sorted, ({ text }) => text)].map(([text, same]) => {
+    const names = same.flatMap(({ withdrawn }) => withdrawn ?? []);
+    return names.length > 0 ? `skep withdrew the new version of ${names.join(', ')} ${text}` : text;
+  });
+}
+
+function describeWithdrawal({ deployment }: ServiceView, { at, why }: Withdrawal, isShort: boolean): string {
   // A task that started much later may have replaced an old one that had kept running.
   const isRestarted = (deployment?.startedAt ?? 0) - at < RESTART_MS && !deployment?.crashedAt?.some((one) => one > at);
   const isCrashing = (deployment?.crashedAt ?? []).filter((one) => one > at).length > 1;
@@ -121,7 +139,7 @@ function describeWithdrawal({ name, deployment }: ServiceView, { at, why }: With
     (deployment?.startedAt ?? 0) <= at && !deployment?.recycling
       ? 'the old tasks kept running'
       : `the previous version ${isRestarted ? 'was restarted' : isCrashing ? 'crashes too' : 'is running'}`;
-  return `skep withdrew the new version of ${name} (${why}), and ${isShort ? 'the previous version lacks tasks' : result}`;
+  return `(${why}), and ${isShort ? 'the previous version lacks tasks' : result}`;
 }
 
 /** The plan for a deployment that has had this problem for `elapsedMs`. It fails after the stack's timeout. */

@@ -77,7 +77,8 @@ export function withWithdrawals(
 export function withWithdrawalsInRollback(stack: StackSituation, previous: StackRecord, plan: StackPlan): StackPlan {
   if (!isRecorded(plan)) return plan;
   const withdrawn = stack.liveServices.filter((service) => withdrawalOf(service, stack, plan.nextRecord.deployment));
-  const clauses = withdrawn.map(({ name }) => `skep withdrew the new version of ${name}`).sort();
+  const names = withdrawn.map(({ name }) => name).sort();
+  const clauses = names.length > 0 ? [`skep withdrew the new version of ${names.join(', ')}`] : [];
   return withNextWithdrawal(stack, previous, withDetails(plan, ...clauses));
 }
 

@@ -16,7 +16,7 @@ import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { obstacleOf } from '../deployment/order.ts';
 import { wasHealthyInDeployment } from '../deployment/progress.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
-import { crashVerdictsOf } from '../health/crashes.ts';
+import { crashVerdictsOf, describeCrash } from '../health/crashes.ts';
 import { explainTaskError } from '../health/health.ts';
 import { runsOnlyOldTasks } from '../health/old-tasks.ts';
 import { outageExplaining, watchOf } from '../health/outages.ts';
@@ -148,20 +148,20 @@ export function failureOf(service: ServiceView, stack: StackSituation, record: R
   const { name } = service;
   const { deployment } = record;
   const { now, swarm } = stack.situation;
+  const crashes = `tasks ${describeCrash(service)}`;
   // After the stack has been healthy, only crashes and server errors count.
   if (wasHealthyInDeployment(service, record))
-    return (
-      crashVerdictsOf([service], stack, record).find(({ isDecided }) => isDecided)?.cause ??
-      deployment.services[name]?.failure?.serverErrors
-    );
+    return crashVerdictsOf([service], stack, record).some(({ isDecided }) => isDecided)
+      ? crashes
+      : deployment.services[name]?.failure?.serverErrors;
   if (!deployment.services[name]?.failure && outageExplaining({ service: name, at: now }, deployment, swarm))
     return undefined;
   // The task counts in the message of a stopped update would be out of date after the withdrawal.
   if (service.deployment?.stopped === 'paused')
-    return explainTaskError(service.deployment.error?.why ?? 'its tasks failed');
+    return service.failure?.oomKilled ? crashes : explainTaskError(service.deployment.error?.why ?? 'its tasks failed');
   const obstacle = obstacleOf([service], stack, record);
   const own = obstacle && withSlowStarts({ ...stack, liveServices: [service] }, { ...obstacle, nextRecord: record });
-  if (own?.failure) return own.cause;
+  if (own?.failure) return own.failure.reason === 'Crashed' ? crashes : own.cause;
   const routed = awaitRoutes(stack, record);
   return routed?.failure?.services?.includes(name) ? routed.cause : undefined;
 }

@@ -2,6 +2,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { createHttpChecks, type HttpChecks } from '../../../../../src/controller/sites/http-checks.ts';
 import { SKEP } from '../../../../../src/model/commands.ts';
 import { runAdvice } from '../../../../support/run-advice.ts';
+import { copiedIn } from '../../../../web/support/offers.ts';
+import { webOf } from '../../../../web/support/situations.ts';
 import { migration } from '../release-cluster.ts';
 import { aSingleServer, POSTGRES as db } from '../single-server.ts';
 
@@ -68,6 +70,44 @@ describe.each([
   });
 });
 
+describe('a stack of edition 1', () => {
+  const app = (key: string, tag: string, DB_HOST = tag) => ({
+    [key]: { image: `web:${tag}`, environment: { DB_HOST } },
+  });
+
+  it.each([
+    ['under a new controller', 'web'],
+    ['if its service was renamed', 'app'],
+  ])('does not return to another database %s', async (_, key) => {
+    const cluster = await aSingleServer(app('web', '1'), { edition: undefined });
+    await cluster.deploy(app(key, 'crashes-20s'), 80_000);
+    cluster.restartController();
+    await cluster.reconcileFor(20_000);
+    expect([await cluster.images(), cluster.stack()?.deployment?.result]).toEqual([['web:crashes-20s'], 'Failed']);
+  });
+
+  it('advises no log of a service that its rollback has removed', async () => {
+    const cluster = await aSingleServer(app('web', '1'), { edition: undefined });
+    await cluster.deploy(app('app', 'crashes-20s', '1'), 100_000);
+    expect(cluster.stack()).toMatchObject({ state: 'RolledBack', because: expect.not.stringContaining('skep logs') });
+  });
+});
+
+it.each([
+  ['crash', { image: 'app:crashes-20s' }, 'exit code 1'],
+  [
+    'run out of memory',
+    { image: 'app:2', deploy: { labels: { 'skep.simulated': 'out-of-memory' } } },
+    'a limit of 256 MiB',
+  ],
+])('two withdrawn services that %s have their cause named once', async (_, broken, cause) => {
+  const cluster = await aSingleServer(withJob('1', { web: { image: 'app:1' }, worker: { image: 'app:1' } }));
+  await cluster.deploy(withJob('2', { web: broken, worker: broken }), 110_000);
+  const { because = '' } = cluster.stack() ?? {};
+  expect(because).toContain('withdrew the new version of shop_web, shop_worker');
+  expect(because.split(cause), because).toHaveLength(2);
+});
+
 describe('a worker that exits with 0', () => {
   const app = (tag: string, keys: object = {}) => ({
     worker: { image: `worker:${tag}`, restart: 'unless-stopped', ...keys },
@@ -87,6 +127,29 @@ describe('a worker that exits with 0', () => {
     }
     await cluster.deploy(app('crashes-2s', keys), 50_000);
     expect([await cluster.imageOf('worker'), cluster.stack()?.state]).toEqual(['worker:finishes-1s', 'RolledBack']);
+  });
+
+  it('has its paused update resumed in one step of the forecast', async () => {
+    const cluster = await aSingleServer(app('finishes-30s'));
+    await cluster.deploy(app('finishes-1s'), 40_000);
+    const events = cluster.sim.events.map(({ data }) => String(data?.what));
+    expect(events).toContainEqual(expect.stringContaining('resume the update'));
+    expect(events).not.toContainEqual(expect.stringMatching(/^\d{2,} steps/));
+  });
+
+  it('is healthy in every view between two runs, and can be restarted', async () => {
+    const cluster = await aSingleServer(app('finishes-30s'));
+    await cluster.deploy(app('finishes-1s'), 40_000);
+    for (let i = 0; i < 20 && cluster.status().services?.[0]?.running !== 0; i++) await cluster.reconcileFor(2_000);
+    expect(cluster.stack()?.because).toContain('between two runs');
+    const page = (await webOf(cluster.sim)).text('/clusters/demo/services/shop_worker', { as: 'ada' });
+    expect(await cluster.during(page, { reconcile: false })).toMatch(/^(?!.*id="diagnosis").*shop_worker\.1/s);
+    for (const argv of [
+      ['ps', 'demo'],
+      ['explain', 'demo', 'shop_worker'],
+    ])
+      expect((await cluster.skep(...argv)).stdout).toMatch(/shop_worker +Healthy/);
+    expect(await cluster.skep('restart', 'demo', 'shop_worker')).toMatchObject({ code: 0 });
   });
 
   it('is still expected to exit after its next version was withdrawn', async () => {
@@ -159,6 +222,8 @@ describe('a release whose site responds with errors', () => {
     await cluster.reconcileFor(100_000);
     expect(cluster.stack()).toMatchObject({ state: 'RolledBack', rollback: { services, isComplete: true } });
     expect(cluster.failed()).toEqual(services);
+    expect((await cluster.skep('status', 'demo')).stdout.match(/withdrew/g)).toHaveLength(1);
+    expect((await cluster.skep('explain', 'demo', 'shop_php')).stdout).toContain('Last log lines of');
   });
 
   it.each([
@@ -187,6 +252,15 @@ describe('a release whose site responds with errors', () => {
     await cluster.deploy(app('2', { environment: { DB_HOST: 'new' } }), 120_000);
     expect(await cluster.imageOf('php')).toBe('php:2');
     expect((await cluster.skep('explain', 'demo', 'shop_php')).stdout).toMatch(/Failing.*Last log lines of/s);
+    const web = await webOf(cluster.sim);
+    const page = await web.text('/', { as: 'ada' });
+    expect([
+      copiedIn(page)[0],
+      /class="acts".*?do\/(\w+)/s.exec(page.slice(page.indexOf('id="release-shop"')))?.[1],
+    ]).toEqual([SKEP.rollback('demo', 'shop'), 'rollback']);
+    expect(
+      await cluster.during(web.text('/clusters/demo/services/shop_php', { as: 'ada' }), { reconcile: false }),
+    ).toContain('Last lines of shop_php');
     await runAdvice(cluster.stack()?.nextSteps?.[0]?.text ?? '', SKEP.rollback('demo', 'shop'), (line) =>
       cluster.operate(...line.split(' ').slice(1), '--yes-i-know', 'demo'),
     );
