@@ -18,7 +18,7 @@ export interface DjangoPage {
 }
 
 export async function importDjangoImages(engine: RealEngine, builder: Builder): Promise<void> {
-  const tar = await buildOnce('django-image');
+  const tar = await buildOnce('application-image', 'django');
   // The test engine's `docker import` rejects STOPSIGNAL.
   const flagsOf = (change: string) => (change.startsWith('STOPSIGNAL') ? [] : ['--change', change]);
   const importImage = async (file: string, image: string, changes: readonly string[] = []) =>

@@ -1,0 +1,5 @@
+FROM php-base:1
+WORKDIR /app
+COPY *.php version ./
+STOPSIGNAL SIGQUIT
+CMD ["php-fpm"]
