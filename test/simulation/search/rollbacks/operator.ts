@@ -219,7 +219,8 @@ function isUnfenceable({ invariant, at, why }: Violation, trace: Trace): boolean
       look.at + FENCE_MS < at &&
       !crashes.some((crash) => look.at <= crash.at && crash.at < look.at + FENCE_MS),
   );
-  const isReported = noticesSince(entries, at).some(
+  // An update may start a second replacement beside the same container, after the report of the first.
+  const isReported = noticesSince(entries, cut.at).some(
     ({ kind, what }) => kind === 'TwoWriters' && what.includes(service),
   );
   return crashes.length > 0 && !couldFence && isReported;
