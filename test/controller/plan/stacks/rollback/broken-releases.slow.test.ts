@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { ok } from '../../../../../src/base/result.ts';
 import { createHttpChecks, type HttpChecks } from '../../../../../src/controller/sites/http-checks.ts';
 import { SKEP } from '../../../../../src/model/commands.ts';
 import { runAdvice } from '../../../../support/run-advice.ts';
@@ -130,11 +131,14 @@ describe('a worker that exits with 0', () => {
   });
 
   it('has its paused update resumed in one step of the forecast', async () => {
-    const cluster = await aSingleServer(app('finishes-30s'));
-    await cluster.deploy(app('finishes-1s'), 40_000);
-    const events = cluster.sim.events.map(({ data }) => String(data?.what));
-    expect(events).toContainEqual(expect.stringContaining('resume the update'));
-    expect(events).not.toContainEqual(expect.stringMatching(/^\d{2,} steps/));
+    const keys = { deploy: { replicas: 2 } };
+    const cluster = await aSingleServer(app('finishes-30s', keys));
+    const resumptions: number[] = [];
+    for (let i = 0; i < 12; i++) {
+      await cluster.deploy(app('finishes-1s', keys), 2_000);
+      resumptions.push(JSON.stringify(cluster.sim.lastForecast()?.batches).split('place-service').length - 1);
+    }
+    expect(Math.max(...resumptions)).toBe(1);
   });
 
   it('is healthy in every view between two runs, and can be restarted', async () => {
@@ -228,6 +232,7 @@ describe('a release whose site responds with errors', () => {
 
   it.each([
     ['a maintenance page', 503, 503],
+    ["a CDN's report of an invalid certificate", 526, 526],
     ['errors after the new version has passed', 200, 500],
   ])('fails, but stays for %s', async (_, first, later) => {
     const cluster = await aSite(first);
@@ -235,6 +240,27 @@ describe('a release whose site responds with errors', () => {
     cluster.site.status = later;
     await cluster.reconcileFor(100_000, 5_000);
     expect([cluster.stack()?.rollback, cluster.failed()]).toEqual([undefined, ['shop_php', 'shop_web']]);
+  });
+
+  it("stays while Docker's DNS lacks the record of its database, and is withdrawn if the errors outlast that", async () => {
+    const cluster = await aSite(500);
+    const { infrastructure } = cluster.sim.provider;
+    const { observe } = infrastructure;
+    const service = { id: '', name: 'shop_db' };
+    const faults = [
+      { kind: 'NameLost', key: 'db', servers: [], service, saw: '', effect: '', since: cluster.clock.now(), looks: 1 },
+    ];
+    Object.assign(infrastructure, {
+      async observe(...args: Parameters<typeof observe>) {
+        const view = await observe(...args);
+        return view.ok ? ok({ ...view.value, network: { asked: [], faults } }) : view;
+      },
+    });
+    await cluster.deploy(app('2'), 140_000);
+    expect(await cluster.imageOf('php')).toBe('php:2');
+    faults.length = 0;
+    await cluster.reconcileFor(70_000, 5_000);
+    expect(await cluster.imageOf('php')).toBe('php:1');
   });
 
   it('stays while a database that it has changed is down', async () => {
