@@ -14,11 +14,18 @@ export const publishedPortsOf = ({ services }: StackFile): readonly ExposedPort[
     })),
   );
 
+const usedNetworksOf = ({ services }: StackFile): readonly string[] => [
+  ...new Set(Object.values(services).flatMap(({ networks = { default: null } }) => Object.keys(networks))),
+];
+
+/** Whether the files encrypt every network that the services use. */
+export const isEncrypted = (file: StackFile): boolean =>
+  usedNetworksOf(file).every((key) => Object.hasOwn(file.networks?.[key]?.driver_opts ?? {}, 'encrypted'));
+
 export function stackExposureOf(stack: string, file: StackFile): StackExposure {
-  const used = Object.values(file.services).flatMap(({ networks = { default: null } }) => Object.keys(networks));
   return {
     ports: publishedPortsOf(file).map((port) => ({ ...port, service: `${stack}_${port.service}` })),
-    unencryptedNetworks: [...new Set(used)].flatMap((key) => {
+    unencryptedNetworks: usedNetworksOf(file).flatMap((key) => {
       const {
         name = `${stack}_${key}`,
         external,

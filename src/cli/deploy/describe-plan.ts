@@ -2,7 +2,7 @@ import { relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
 import { isSopsEncrypted } from '../../compose/sops.ts';
-import { publishedPortsOf } from '../../compose/stack-exposure.ts';
+import { isEncrypted, publishedPortsOf } from '../../compose/stack-exposure.ts';
 import { SKEP, withName } from '../../model/commands.ts';
 import { isOpenDatabase } from '../../model/exposure/port-reach.ts';
 import { withImageLabels } from '../../model/image-names.ts';
@@ -165,11 +165,13 @@ function describePorts({ ports, previous, current, spec }: DeployPlan): readonly
 }
 
 /** For a stack's first deployment. */
-const swarmNotes = ({ ports, spec }: DeployPlan): readonly string[] => [
+const swarmNotes = ({ ports, spec, rendered }: DeployPlan): readonly string[] => [
   ...(ports.every(({ isHostMode }) => isHostMode)
     ? []
     : ['The routing mesh gives every client a private address, so do not let the application trust private ranges.']),
-  ...(hasOneNode(spec) ? [] : ['Traffic between services crosses the network between the nodes unencrypted.']),
+  ...(hasOneNode(spec) || isEncrypted(rendered.file)
+    ? []
+    : ['Traffic between services crosses the network between the nodes unencrypted.']),
 ];
 
 /** For a stack's first deployment. Over a network that it shares by name, another stack's proxy may reach it. */

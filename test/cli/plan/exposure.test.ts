@@ -19,6 +19,17 @@ it.each([[['validate']], [['plan', '--observed', 'status']]])(
   },
 );
 
+it.each([
+  ['{}', true],
+  ['{driver: overlay, driver_opts: {encrypted: "true"}}', false],
+])('the first plan of a stack with the network %s warns of unencrypted traffic: %s', async (network, warns) => {
+  const files = { 'compose.yaml': `services: {web: {image: web}}\nnetworks: {default: ${network}}` };
+  const project = await aProject(files, specOf('prod').replace('count: 1', 'count: 3'));
+  await project.deploy();
+  expect(project.output()).toContain('Its entry in');
+  expect(project.output().includes('between the nodes unencrypted')).toBe(warns);
+});
+
 describe('a link that leaves the checkout', () => {
   const SPEC = `${specOf('demo')}  stacks: [{name: shop, compose: [stacks/a.yaml], env: stacks/a.env}]\n`;
   const WARNING = 'stacks/a.env is a symbolic link';
