@@ -117,6 +117,17 @@ describe('a worker that is reinstalled under its name', () => {
   });
 });
 
+describe('a manager whose entry is exchanged during its reboot', () => {
+  it('leaves no hold for that reboot once it has returned', async () => {
+    const stateless = ['', {}, { volumes: [] }] as const;
+    const events = { 50: { kind: 'reboot', roll: 0 }, 60: edit('s2 s3 s4', ...stateless) } as const;
+    const patient = <T>(value: T): T => JSON.parse(JSON.stringify(value).replaceAll('20s', '5m'));
+    const result = await run(patient(specOf('s1 s2 s3', ...stateless)), patient(events));
+    expect(changesOf(result.trace, 'restart-machine')).not.toEqual([]);
+    expect(result).toMatchObject({ holds: [], phase: 'Ready', managers: ['s2', 's3', 's4'] });
+  });
+});
+
 describe('a server whose join is blocked', () => {
   it('is reported with the port', async () => {
     const fault = { on: 'swarm.join', how: 'unreachable', calls: 8, ms: 60_000 } as const;

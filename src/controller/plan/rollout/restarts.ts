@@ -267,7 +267,7 @@ function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[]
       pool !== undefined && node !== undefined && (isLeaving(node) || fitsDisruptionBudget(pool, node));
     if (!node?.member || !isWithinBudget || !isStillRequired || !situation.mayShrink || isAborted(record))
       return { ...NO_RESTARTS, records: restartsWithout(situation, restart) };
-  } else if (isRestartAbandoned(node, restart, situation)) return finished;
+  } else if (isRestartAbandoned(node, restart, situation) || hasReturnedToLeave(restart, situation)) return finished;
   else if (!node) return { ...NO_RESTARTS, holds: [unreachableAfterRebootHold(situation, restart)] };
   else if (isBackOnline(node, restart) || isDrainMarkGone(node)) return finished;
   // An operator reactivated the node before the reboot command was sent.
@@ -280,6 +280,13 @@ function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[]
   const records = isDrained ? { records: restartsWith(situation, { ...restart, state: 'restarts', at: now }) } : {};
   return { ...NO_RESTARTS, leavingNodes: [removalFor(node, restart)], ...records };
 }
+
+/** Whether the server has booted, but its entry was removed meanwhile. It is then in no pool, and only awaits its removal. */
+const hasReturnedToLeave = (restart: Restart, { nodes }: Situation): boolean =>
+  nodes.some((node) => {
+    const { id, leaving, engine } = node.machine;
+    return id === restart.machine && leaving?.cause === 'undeclared' && engine !== null && hasRestarted(node, restart);
+  });
 
 /** Whether the drained server did not reboot, because a check found that it might not boot again. */
 const isRebootRefused = ({ machine: { restart } }: Node, { at: requestedAt }: Restart): boolean =>
