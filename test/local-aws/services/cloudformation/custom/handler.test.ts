@@ -127,7 +127,8 @@ END`);
     ['exited with SIGKILL', 'kill -9 $$'],
   ])("fails with its executable's message, and can still be deleted: %s", async (problem, how) => {
     behave(how);
-    const made = await zones.create(anItem({ ServiceTimeout: '0.5' }), signal, context);
+    const properties = how.startsWith('sleep') ? { ServiceTimeout: '0.5' } : {};
+    const made = await zones.create(anItem(properties), signal, context);
     expect(made).toEqual({ ok: false, problem: expect.stringContaining(problem) });
     behave('echo "{}"');
     expect(await zones.delete(anItem({}), signal, context)).toMatchObject({ ok: true });
