@@ -35,6 +35,11 @@ function reasonNotSettled(name: ClusterName, end: EndState): string | null {
   if (idle) return `${idle} is outdated and unused, and only self-healing mentions it: ${because}`;
   const empty = findNeedlessDataHold(name, end, holds);
   if (empty) return `${empty} is held for local data, but has none`;
+  const isHeldForData = holds.every(({ reason }) =>
+    ['LocalDataHeld', 'ReplacementHeld', 'OutsideWindow'].includes(reason),
+  );
+  const extra = isHeldForData && findUnneededSurge(name, end);
+  if (extra) return `${extra} was launched for data that does not move, and remains`;
   const isStable = phase === 'Ready' || phase === 'Orphaned' || phase === 'Deleted' || holds.length > 0;
   return isStable || conditions.some(({ type }) => type === 'Stalled') ? null : `${phase} without a hold: ${because}`;
 }
@@ -59,6 +64,21 @@ function findNeedlessDataHold(
     const isWritten = membership !== null && writers.includes(membership.node);
     return heldMachines.includes(id) && state === 'running' && things.length === 0 && !isWritten;
   })?.id;
+}
+
+/** Finds the empty node that a rollout launched for a source's data, in a swarm whose nodes are all ready and active. */
+function findUnneededSurge(name: ClusterName, { worlds }: EndState): string | undefined {
+  const { record, machines = [], swarms = [] } = worlds.find(({ cluster }) => cluster === name) ?? {};
+  const source = machines.find(({ id }) => id === record?.rollout?.surgeFor);
+  const members = swarms.flatMap((swarm) => swarm.members);
+  if (!record || !source || members.some(({ state, availability }) => state !== 'ready' || availability !== 'active'))
+    return undefined;
+  const pool = expand(record.spec, record.source, record.sizes).pools.find((one) => one.name === source.pool);
+  const inPool = machines.filter((machine) => machine.pool === source.pool).sort((a, b) => b.createdAt - a.createdAt);
+  const [newest] = inPool;
+  return pool && inPool.length > pool.count && newest?.hash === pool.machineHash && !newest.things?.length
+    ? newest.id
+    : undefined;
 }
 
 /** Finds a machine in a declared worker pool that was created from an older spec and never joined the current swarm. */

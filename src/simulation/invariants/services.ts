@@ -1,15 +1,20 @@
+import { pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
 import { excludedNodesOf } from '../../model/policy/surge.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+import { isDiscarded } from '../../model/swarm/local-data-item.ts';
 import { TASK_START_MS, TASK_STOP_MS } from '../../providers/simulated/times.ts';
 import type { WorldService, WorldTask } from '../../providers/simulated/workload.ts';
 import type { World, WorldMember, WorldSwarm } from '../../providers/simulated/world.ts';
+import { observedSnapshotOf } from '../snapshot.ts';
 import { changesOf, type Invariant, isBeingDeleted, type Trace, type TracedChange, type Violation } from '../trace.ts';
 import { membersSetTo } from './set-available.ts';
+import { poolOf } from './tasks.ts';
 
 /**
  * S17: a fully running service permanently loses a task because skep drained its node. Checked at the end of the run:
  * the task has not been and will not be replaced, although the service is unchanged and schedulable. S17 is also
  * violated if a node is reactivated while one of skep's constraints excludes a service from it, because Docker then
- * stops that service's remaining tasks there.
+ * stops that service's remaining tasks there, and if a rollout pauses the node to which a service with data is pinned.
  */
 export const S17: Invariant = (trace) =>
   changesOf(trace, 'set-node').flatMap((change): readonly Violation[] => {
@@ -20,7 +25,8 @@ export const S17: Invariant = (trace) =>
         ? servicesLostBy(change, end).map((name) => `a drain permanently stopped a task of ${name}`)
         : [];
     const stopped = servicesStoppedBy(change).map((name) => `canceling a drain stopped a task of ${name}`);
-    return [...lost, ...stopped].map((reason) => ({
+    const paused = pinnedServicesPausedBy(change).map((name) => `a rollout paused the node with the data of ${name}`);
+    return [...lost, ...stopped, ...paused].map((reason) => ({
       invariant: 'S17',
       at: change.at,
       why: `${change.cluster}: ${reason}`,
@@ -37,6 +43,22 @@ function wasInterrupted({ entries }: Trace, { at, before }: TracedChange): boole
   );
   const members = before?.swarms.flatMap((swarm) => swarm.members) ?? [];
   return hadExternalEvent || members.some((m) => !m.inTouch && m.state !== 'down' && m.availability === 'active');
+}
+
+/** The services with protected data that skep saw running on, and pinned to, a node that this change holds back. */
+function pinnedServicesPausedBy(change: TracedChange): readonly string[] {
+  const [target] = membersSetTo(change, 'pause');
+  const node = change.after?.swarms.flatMap(({ members }) => members).find(({ id }) => id === target?.member.id);
+  if (!change.reconcile || !node?.labels[LABEL.intent]?.startsWith('hold-back') || isDiscarded(node.labels)) return [];
+  const snapshot = observedSnapshotOf(change.reconcile);
+  const { services = [], tasks = [] } = snapshot.swarm ?? {};
+  if (poolOf(snapshot, node.hostname)?.localData !== 'Protect') return [];
+  return services
+    .filter(({ mode, localData, labels }) => mode === 'replicated' && localData.length > 0 && !isDiscarded(labels))
+    .filter((service) => pinnedNodeFromConstraints(service) === node.hostname)
+    .flatMap(({ id, name }) =>
+      tasks.some(({ serviceId, nodeId }) => serviceId === id && nodeId === node.id) ? name : [],
+    );
 }
 
 /** Services that skep excludes from a node, and that still have a task there when this change reactivates it. */
