@@ -66,6 +66,13 @@ export function generateAwsScenario(seed: number): Scenario {
   // Without both its spec and its record, a cluster is only a list of unmanaged resources.
   if (chance(0.3) && events.every(({ what }) => what.kind !== 'delete-file'))
     deletion('delete-record', pick([0, 2 * MINUTE]));
+  if (chance(0.2))
+    happen(between(STANDS_MS, quietAt), {
+      kind: 'zone',
+      roll: roll(),
+      how: 'cut',
+      ms: Math.round(between(10_000, 4 * MINUTE)),
+    });
   return {
     ...{ seed, files: { 'alpha.yaml': first }, isOnAws: true, quietAt, leastRecheckMs },
     events: events.sort((a, b) => a.at - b.at),

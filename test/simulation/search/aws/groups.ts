@@ -19,7 +19,7 @@ import type { WorldStore } from '../../../../src/providers/simulated/world-store
 const BOOT_MS = 5_000;
 const CALLER = { account: '123456789012', region: 'eu-west-3' };
 const { signal } = new AbortController();
-export const SUBNET = 'subnet-a';
+export const SUBNETS = ['a', 'b', 'c'].map((zone) => ({ id: `subnet-${zone}`, zone }));
 
 /** The emulator's Auto Scaling service. Its instances are machines of the simulated world, and it has no lifecycle hooks. */
 export interface Groups {
@@ -43,8 +43,13 @@ export function createGroups(clock: Clock, nature: WorldStore): Groups {
   const list = (): readonly GroupRecord[] => [...groups.values()].map(({ group }) => group);
   const service = autoScaling(() => ({ get, change, list }) as GroupReconciler, clock);
 
-  async function launch(cluster: ClusterName, name: string, { id, launch: hash }: GroupMember, worlds: WorldStore) {
-    const request = { id: id as MachineId, pool: poolOf(cluster, name) ?? '', zone: 'a', hash };
+  async function launch(
+    cluster: ClusterName,
+    name: string,
+    { id, subnet: { zone }, launch: hash }: GroupMember,
+    worlds: WorldStore,
+  ) {
+    const request = { id: id as MachineId, pool: poolOf(cluster, name) ?? '', zone, hash };
     await worlds.change(cluster, worlds === nature ? null : 'grow-pool', signal, ({ world, now }) => {
       if (!world || machineOf(world, request.id)) return;
       world.machines.push(
@@ -120,7 +125,7 @@ export function createGroups(clock: Clock, nature: WorldStore): Groups {
 /** A group as the pool template creates it. */
 const newGroup = (name: string, createdAt: number): GroupRecord => ({
   ...{ name, key: `${name} ${createdAt}`, createdAt, min: 0, max: 0, desired: 0, launched: {}, launches: [] },
-  ...{ subnets: [{ id: SUBNET, zone: 'a' }], protectsNew: true, healthCheck: { type: 'EC2', graceS: 0 } },
+  ...{ subnets: SUBNETS, protectsNew: true, healthCheck: { type: 'EC2', graceS: 0 } },
   ...{ suspended: {}, balancers: { targetGroups: [], classic: [] }, tags: [], hooks: [] },
   ...{ members: [], serial: 0, rolling: null },
 });

@@ -1,7 +1,7 @@
 import type { CreateChangeSetInput, Stack as SdkStack, StackEvent, StackStatus } from '@aws-sdk/client-cloudformation';
 import type { Clock } from '../../../../src/base/clock.ts';
 import type { ClusterName } from '../../../../src/model/ids.ts';
-import { type Groups, SUBNET } from './groups.ts';
+import { type Groups, SUBNETS } from './groups.ts';
 
 type Values = Readonly<Record<string, string>>;
 
@@ -35,7 +35,12 @@ export interface Stacks {
 /** Creations are short, so that a cluster stands early. Other operations span several reconciliations. */
 const [CREATION_MS, OPERATION_MS] = [3_000, 12_000];
 const ARN = 'arn:aws:cloudformation:eu-west-3:123456789012';
-const BASE_OUTPUTS = { Subnets: SUBNET, Zones: 'a', WorkerSecurityGroups: 'sg-1', ManagerSecurityGroups: 'sg-1' };
+const BASE_OUTPUTS = {
+  Subnets: SUBNETS.map(({ id }) => id).join(),
+  Zones: SUBNETS.map(({ zone }) => zone).join(),
+  WorkerSecurityGroups: 'sg-1',
+  ManagerSecurityGroups: 'sg-1',
+};
 const NO_REVISION = { parameters: {}, tags: {}, template: '' };
 
 export const sdkError = (name: string, message: string): Error => Object.assign(new Error(message), { name });
