@@ -45,6 +45,8 @@ export interface Scenario {
   readonly isRented?: true;
   /** Set if Auto Scaling groups launch the machines (`provider: aws`). */
   readonly isOnAws?: true;
+  /** Set if the simulated machines have EC2's termination protection. */
+  readonly hasProtection?: true;
   /** A swarm that users created manually from some of the hosts. */
   readonly peoplesSwarm?: { readonly managers: readonly string[]; readonly workers: readonly string[] };
   /** A simulated operator who follows skep's advice, if any. */
@@ -62,6 +64,8 @@ export interface OperatorOptions {
   readonly at: 'terminal' | 'page';
   /** Interval between the operator's checks, in ms. */
   readonly everyMs: number;
+  /** Set if the operator also follows the advice to set `rollout.moveData`. */
+  readonly allowsDataMoves?: true;
 }
 
 /** A cluster's name by index. Each cluster has one spec, in the order of `files`. */

@@ -76,9 +76,9 @@ function findUnneededSurge(name: ClusterName, { worlds }: EndState): string | un
   const pool = expand(record.spec, record.source, record.sizes).pools.find((one) => one.name === source.pool);
   const inPool = machines.filter((machine) => machine.pool === source.pool).sort((a, b) => b.createdAt - a.createdAt);
   const [newest] = inPool;
-  return pool && inPool.length > pool.count && newest?.hash === pool.machineHash && !newest.things?.length
-    ? newest.id
-    : undefined;
+  // A canceled move leaves a copy that has no writes.
+  const hasData = newest?.things?.some(({ hasUntil, wroteAt }) => hasUntil !== 0 || wroteAt !== undefined);
+  return pool && inPool.length > pool.count && newest?.hash === pool.machineHash && !hasData ? newest.id : undefined;
 }
 
 /** Finds a machine in a declared worker pool that was created from an older spec and never joined the current swarm. */

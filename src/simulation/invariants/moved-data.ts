@@ -8,8 +8,16 @@ import { retriedAt } from '../../model/retry.ts';
 import { isDiscarded } from '../../model/swarm/local-data-item.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { World } from '../../providers/simulated/world.ts';
-import { observedSnapshotOf } from '../snapshot.ts';
-import { changesOf, type Invariant, isBeingRecovered, type ReconcileEntry, type TracedChange } from '../trace.ts';
+import { type ClusterSnapshot, observedSnapshotOf } from '../snapshot.ts';
+import {
+  changesOf,
+  type Invariant,
+  isBeingDeleted,
+  isBeingRecovered,
+  type ReconcileEntry,
+  reconcileEntriesOf,
+  type TracedChange,
+} from '../trace.ts';
 import { MAX_OBSERVATION_AGE_MS } from './data.ts';
 import { memberOf, poolOf, removals } from './tasks.ts';
 
@@ -71,17 +79,34 @@ function missingProofOf(
   return isBackedUp || !record.backups?.services[name] ? null : `${name} has been backed up after its move`;
 }
 
-/** S41: the source of a move is destroyed before the moved service has proved to work elsewhere. */
+/** S41: the source of a move is destroyed or unprotected before the moved service has proved to work elsewhere. */
 export const S41: Invariant = (trace) => {
   const changes = changesOf(trace);
   const switches = switchesIn(changes);
   if (switches.length === 0) return [];
-  return removals(trace, (snapshot, id, change) => {
+  function missingProofFor(snapshot: ClusterSnapshot, id: string, change: TracedChange): string | undefined {
     const isGivenUp = isDiscarded(memberOf(snapshot, id)?.labels) || poolOf(snapshot, id)?.localData === 'Discard';
-    if (change.hosts || isBeingRecovered(change) || isGivenUp) return null;
-    const [missing] = switches.flatMap((one) => (one.from === id && missingProofOf(one, change, changes)) || []);
+    if (change.hosts || isBeingRecovered(change) || isBeingDeleted(change) || isGivenUp) return undefined;
+    return switches.flatMap(
+      (one) => (one.from === id && one.change.at <= change.at && missingProofOf(one, change, changes)) || [],
+    )[0];
+  }
+  const destroyed = removals(trace, (snapshot, id, change) => {
+    const missing = missingProofFor(snapshot, id, change);
     return missing ? `S41 ${id} is destroyed before ${missing}` : null;
   });
+  const unprotected = reconcileEntriesOf(trace).flatMap((reconcile) =>
+    reconcile.plan.batch.flatMap((step) => {
+      if (step.kind !== 'change-instance' || step.change !== 'unprotect') return [];
+      const { at, cluster } = reconcile;
+      const latest = changes.findLast((change) => change.cluster === cluster && change.at <= at);
+      const missing = latest && missingProofFor(observedSnapshotOf(reconcile), step.machine, latest);
+      return missing
+        ? { invariant: 'S41', at, why: `${cluster}: ${step.machine} loses its protection before ${missing}` }
+        : [];
+    }),
+  );
+  return [...destroyed, ...unprotected];
 };
 
 /** Why the rollout must not stop this move's services, by what the reconciliation observed. Null if it may. */

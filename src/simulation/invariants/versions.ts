@@ -1,12 +1,15 @@
 import { expand } from '../../model/desired.ts';
 import { canonicalJson } from '../../model/hash.ts';
 import type { Machine } from '../../model/observed.ts';
+import { pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
+import { isDiscarded } from '../../model/swarm/local-data-item.ts';
 import { type ClusterSnapshot, isRestarted, isStale, memberOn, snapshotsOf } from '../snapshot.ts';
 import { changesOf, type Invariant, isBeingDeleted, type TracedChange, type Violation } from '../trace.ts';
 
 /**
  * S14: a newer skep replaces machines whose inputs are unchanged, whatever their hash. Detected at the start of the
- * rollout: a complete, healthy, up-to-date pool grows beyond its count, or one of its nodes is drained.
+ * rollout: a complete, healthy, up-to-date pool grows beyond its count, or one of its nodes is drained. An outdated node
+ * with data counts as up to date unless the spec sets `moveData`, because earlier versions held it.
  */
 export const S14: Invariant = (trace) =>
   changesOf(trace, 'grow-pool', 'set-node').flatMap((change): readonly Violation[] => {
@@ -17,7 +20,7 @@ export const S14: Invariant = (trace) =>
     return pools.map((pool) => ({
       invariant: 'S14',
       at: change.at,
-      why: `${change.cluster}: ${pool} is replaced although its machine settings are unchanged`,
+      why: `${change.cluster}: ${pool} is replaced although its spec asks for no replacement`,
     }));
   });
 
@@ -45,6 +48,9 @@ function upToDatePools(snapshot: ClusterSnapshot): readonly string[] {
   return expand(record.spec, record.source, record.sizes)
     .pools.filter((pool) => {
       const poolMachines = snapshot.machines.filter((m) => m.pool === pool.name);
+      const { rollout, workers } = record.spec.spec;
+      const movesData = workers.find(({ name }) => name === pool.name)?.rollout?.moveData ?? rollout.moveData;
+      const holdsData = pool.localData === 'Protect' && !movesData;
       const isUpToDate = (machine: Machine): boolean => {
         const member = memberOn(snapshot, machine);
         const inputs = record.hashInputs[machine.hash];
@@ -56,11 +62,23 @@ function upToDatePools(snapshot: ClusterSnapshot): readonly string[] {
           member?.state === 'ready' &&
           member.labels['skep.pool'] !== undefined;
         const isRightRole = (pool.role === 'manager') === (member?.manager?.reachability === 'reachable');
-        return (
-          isHealthy && isRightRole && inputs !== undefined && canonicalJson(inputs) === canonicalJson(pool.hashInputs)
-        );
+        const isUnchanged = inputs !== undefined && canonicalJson(inputs) === canonicalJson(pool.hashInputs);
+        return isHealthy && isRightRole && (isUnchanged || (holdsData && runsPinnedData(snapshot, machine)));
       };
       return poolMachines.length === pool.count && poolMachines.every(isUpToDate);
     })
     .map((pool) => pool.name);
+}
+
+/** Whether the machine runs a service with protected data that is pinned to it. */
+function runsPinnedData(snapshot: ClusterSnapshot, machine: Machine): boolean {
+  const member = memberOn(snapshot, machine);
+  const { services = [], tasks = [] } = snapshot.swarm ?? {};
+  if (!member || isDiscarded(member.labels)) return false;
+  return services
+    .filter(({ mode, localData, labels }) => mode === 'replicated' && localData.length > 0 && !isDiscarded(labels))
+    .filter((service) => pinnedNodeFromConstraints(service) === member.hostname)
+    .some(({ id }) =>
+      tasks.some((task) => task.serviceId === id && task.nodeId === member.id && task.state === 'running'),
+    );
 }

@@ -132,6 +132,7 @@ function withRollout(story: Scenario, drawn: Written, files: readonly string[], 
     ],
     quietAt: story.quietAt + ROLLOUT_MS,
     leastRecheckMs: 5_000,
+    ...(story.seed % 20 === 19 && { hasProtection: true }),
   };
 }
 

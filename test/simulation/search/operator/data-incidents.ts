@@ -19,8 +19,16 @@ const BUILT_SITE = JSON.stringify({ services: { web: { image: shippedImageName('
 
 const DATA_INCIDENTS = ['new machines', 'lost node', 'rebuilt swarm', 'unsent image'] as const;
 
-export function drawDataIncident(seed: number, dice: Dice, incident = dice.pick(DATA_INCIDENTS)): Scenario {
+/** In a `held rollout`, the only worker has all the data, so that no node can take it. */
+type DataIncident = (typeof DATA_INCIDENTS)[number] | 'held rollout';
+
+export function drawDataIncident(
+  seed: number,
+  dice: Dice,
+  incident: DataIncident = dice.pick(DATA_INCIDENTS),
+): Scenario {
   const { between, pick, roll } = dice;
+  const isHeld = incident === 'held rollout';
   const shop = { name: 'shop', compose: ['web', 'api'].map((name) => composeName(name, 1, pick(['saved', 'rested']))) };
   const document: Written = {
     apiVersion: 'skep/v1alpha1',
@@ -29,7 +37,7 @@ export function drawDataIncident(seed: number, dice: Dice, incident = dice.pick(
     spec: {
       provider: 'simulated',
       managers: { count: pick([1, 1, 3] as const), availability: 'Drain' },
-      workers: [{ name: 'web', count: incident === 'lost node' ? 2 : 3 }],
+      workers: [{ name: 'web', count: isHeld ? 1 : incident === 'lost node' ? 2 : 3 }],
       simulated: { bootTime: '2s' },
       backups: { to: 'rest:http://store/', env: 'backup.env', at: '0 2 * * *' },
       stacks: [shop],
@@ -37,6 +45,7 @@ export function drawDataIncident(seed: number, dice: Dice, incident = dice.pick(
   };
   const incidents: Record<typeof incident, EventKind> = {
     'new machines': edit(withNewMachines(document, 5)),
+    'held rollout': edit(withSpec(document, { simulated: { bootTime: '2s', machines: { web: 'new' } } })),
     'lost node': { kind: 'destroy', role: 'worker', roll: roll() },
     'rebuilt swarm': { kind: 'old-backups', services: ['shop_web', 'shop_api'], of: 'a lost swarm' },
     'unsent image': edit(withSpec(document, { stacks: [shop, { name: 'site', compose: [BUILT_SITE] }] })),
@@ -51,6 +60,10 @@ export function drawDataIncident(seed: number, dice: Dice, incident = dice.pick(
     files: { 'alpha.yaml': JSON.stringify(document) },
     events: [timed(start, incidents[incident]), ...failures].sort((a, b) => a.at - b.at),
     quietAt: start + 4 * MINUTE,
-    operator: { at: pick(['terminal', 'page'] as const), everyMs: between(5_000, MINUTE / 2) },
+    operator: {
+      at: pick(['terminal', 'page'] as const),
+      everyMs: between(5_000, MINUTE / 2),
+      ...(isHeld && { allowsDataMoves: true }),
+    },
   };
 }

@@ -26,6 +26,7 @@ export function generateOperatorScenario(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { between, chance, pick } = dice;
   if (seed % STACKS_IN === 0) return drawEndingServices(seed, dice);
+  if (seed % (5 * STACKS_IN) === 38) return drawDataIncident(seed, dice, 'held rollout');
   if (seed % STACKS_IN === 6) return drawDataIncident(seed, dice);
   const story =
     chance(0.5) || startsFromInit(seed)

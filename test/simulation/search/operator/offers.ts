@@ -14,17 +14,17 @@ export interface Offer {
  * what the operator does not have.
  */
 const OF_NO_USE =
-  /^skep (status|explain|logs|ps|backups|doctor|plan|events|validate|unmanage)\b|^skep update \S+ --set \S+\.(count|moveData)=|^skep docker \S+ -- node ls| skep\.data=discard | (FILE|NODE|SERVICE|BACKUP|NAME|ID|REPOSITORY|HOST:PORT)\b/;
+  /^skep (status|explain|logs|ps|backups|doctor|plan|events|validate|unmanage)\b|^skep update \S+ --set \S+\.count=|^skep docker \S+ -- node ls| skep\.data=discard | (FILE|NODE|SERVICE|BACKUP|NAME|ID|REPOSITORY|HOST:PORT)\b/;
 
 /** skep advises this only "if that skep is yours". */
 const TAKEOVER = `skep run --owner ${STRANGER}`;
 
 /** The next steps that the operator can type, in the order of the problems. */
-export function offersOf(status: ClusterStatus): readonly Offer[] {
+export function offersOf(status: ClusterStatus, allowsDataMoves = false): readonly Offer[] {
   return [status, ...problemsOf(status)]
     .flatMap(({ nextSteps = [] }) => nextSteps)
     .flatMap(({ text, command }) => (command ? offerOf(command, text) : []))
-    .filter(isOfUse);
+    .filter((offer) => isOfUse(offer) && (allowsDataMoves || !offer.command.includes('.moveData=')));
 }
 
 /** The first command that a refusal advises, and that can be typed as it stands. */

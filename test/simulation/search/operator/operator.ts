@@ -44,7 +44,7 @@ export async function createOperator(
   function read(): Offer | null {
     for (const name of clusters) {
       const file = sim.tree.text(`${PATHS.status}/${name}.json`);
-      const [offer] = file ? offersOf(JSON.parse(file).status) : [];
+      const [offer] = file ? offersOf(JSON.parse(file).status, options.allowsDataMoves) : [];
       if (offer) return offer;
     }
     return null;

@@ -5,6 +5,7 @@ import { performAtConsole } from '../aws/console.ts';
 import { createAccount } from '../cloud/account.ts';
 import { cloudProviderOver, textsInMemory } from '../cloud/provider.ts';
 import { judgeAccount } from '../cloud/violations.ts';
+import { providerWithProtection } from '../data/protected-machines.ts';
 import { createAuthor } from '../edits/author.ts';
 import type { Operator } from '../operator/operator.ts';
 import type { createReleaseOperator } from '../rollbacks/operator.ts';
@@ -31,6 +32,7 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
   return {
     async prepare() {
       if (account) sim.overrides.provider = cloudProviderOver(account, textsInMemory());
+      if (scenario.hasProtection) sim.overrides.provider = providerWithProtection();
       // Its file loads the AWS SDK.
       if (scenario.isOnAws) sim.overrides.provider = (await import('../aws/provider.ts')).awsProviderOver(aws);
       // An import takes real time. After the controller's start, it would race with the first reconciliation.
