@@ -17,7 +17,7 @@ export interface LeavingNode {
    * toward its pool's size.
    */
   readonly replaced?: boolean;
-  /** Keeps the drain from starting. */
+  /** Keeps the drain from starting, and a node that is down from being removed. */
   readonly hold?: Hold;
   /** True if the node is upgraded in place and returns to service. */
   readonly isUpgraded?: true;

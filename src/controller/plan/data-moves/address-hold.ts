@@ -18,7 +18,9 @@ export function withAddressHold(leaving: LeavingNode, situation: LiveSituation):
   const { record, desired, swarm, nodes } = situation;
   const { node } = leaving;
   const move = record.rollout?.moves?.findLast(({ from, why }) => from === node.member?.hostname && why === undefined);
-  if (!move || isLeaving(node) || node.member?.state === 'down' || !isOutdatedNode(node, situation)) return leaving;
+  // The swarm can list a demoted leader as down while its containers still serve.
+  const hasFailed = node.member?.state === 'down' && node.machine.engine === null;
+  if (!move || isLeaving(node) || hasFailed || !isOutdatedNode(node, situation)) return leaving;
   if (traitsOf(desired.spec).usesLocalEngine || desired.spec.spec.aws?.balancer) return leaving;
   const change = addressDigestOf(move);
   const isConfirmed = record.intents.some((intent) => intent.kind === 'confirm-change' && intent.change === change);

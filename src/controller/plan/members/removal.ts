@@ -134,7 +134,7 @@ function planLeaving(
   if (hold) return hold;
   if (isManagerByRoleOnly) return dataHold ?? removeRoleOnlyManager(member);
   if (replaced && member?.state === 'down')
-    return dataHold ? withLostServerAdvice(dataHold, machine, situation) : remove(why);
+    return dataHold ? withLostServerAdvice(dataHold, machine, situation) : (leavingNode.hold ?? remove(why));
   if (replaced && machine.state === 'stopped' && member !== null)
     return { what: `the swarm does not report ${machine.id} as down yet`, recheckMs: UNREACHABLE_RECHECK_MS };
   if (member === null) {

@@ -27,7 +27,8 @@ export function withoutEmptiedVolumes(
     (copy) => isPinnedElsewhere(copy, swarm) && !copiesOfSources(copies, [copy.source]).some(isAtRisk),
   );
   const machines = infrastructure.machines.map((machine) => {
-    const hostname = swarm.members.find(({ id }) => id === machine.engine?.nodeId)?.hostname ?? '';
+    // An instance that shuts down has left the swarm, but still has its last listing.
+    const hostname = swarm.members.find(({ id }) => id === machine.engine?.nodeId)?.hostname ?? machine.id;
     const emptiedVolumes = free.flatMap(({ source, disk }) => (disk?.node === hostname ? source : []));
     if (emptiedVolumes.length === 0 || !machine.localData) return machine;
     const dataSources = machine.localData.map((dataSource) =>

@@ -222,6 +222,23 @@ it('the last source is drained only after its address is confirmed, if a port is
   expect(settled(emptied([]))).toMatchObject(drained);
 });
 
+it('a demoted source that the new leader lists as down keeps its address while its engine responds', () => {
+  const [old, next] = ['demo-managers-0002', 'demo-managers-0001'];
+  const cluster = aSituation({ managers: 2 }, { managers: 1, spec: { ...BACKUPS, rollout: { moveData: true } } });
+  const moved = withAttempt(withDatabase(cluster, next, { ports: ['80/tcp'] }), { from: old, to: next });
+  const { engine } = moved.machines.find(({ id }) => id === old) ?? {};
+  const world = withMachine(withMember(moved, old, { role: 'worker', manager: null, state: 'down' }), old, {
+    hash: 'v1:old',
+    localData: [],
+    engine: engine ? { ...engine, isManager: false } : null,
+  });
+  const change = addressDigestOf({ from: old });
+  const removed = { steps: [{ kind: 'remove-machine', machine: old }] };
+  expect(settled(world)).toMatchObject({ steps: [], holds: [{ change }] });
+  expect(settled(withIntent(world, 'confirm-change', { change }))).toMatchObject(removed);
+  expect(settled(withMachine(world, old, { engine: null }))).toMatchObject(removed);
+});
+
 describe('rollout.moveData', () => {
   it('S14: adds nothing to a spec that omits it, and replaces no machine', () => {
     expect(JSON.stringify(aSpec({ workers: { web: 1 } }))).not.toMatch(/moveData|maxDowntime/);

@@ -53,6 +53,19 @@ describe('the source of a move', () => {
     expect(atMinute(9, restarted)).toMatchObject(LEAVES);
   });
 
+  it('is neither held nor protected again while its instance shuts down', () => {
+    const verified = atMinute(5, afterMove()).next;
+    const ending = withMachine(verified, W1, {
+      engine: null,
+      instance: { state: 'running', protection: { state: 'off' } },
+    });
+    const members = ending.swarm.members.filter(({ hostname }) => hostname !== W1);
+    for (const world of [ending, withSwarm(ending, { members })]) {
+      const { holds, steps } = atMinute(6, world);
+      expect([holds, steps.filter(({ kind }) => kind === 'change-instance')]).toEqual([[], []]);
+    }
+  });
+
   it('S41: stays until the service has been backed up from the destination, which is due at once', () => {
     const plan = atMinute(5, afterMove({ movedTo: W2 }));
     expect(plan).toMatchObject({ ...STAYS, holds: [] });
