@@ -16,6 +16,7 @@ import { splitAtRollback } from '../deployment/deployment-record.ts';
 import { reopen } from '../deployment/progress.ts';
 import { imageDifference, servicePairsOf } from '../diff/comparison.ts';
 import { changedServices } from '../diff/differences.ts';
+import { withOutages } from '../health/outages.ts';
 import {
   REQUEUE_MS,
   requeued,
@@ -66,7 +67,7 @@ export function evaluateRollback(
   }
   const saved = withinRollback(stack, rollback, release);
   if (!rollback.isStarted) {
-    const plan = checkAndStart(saved, record, rollback, release);
+    const plan = checkAndStart(saved, withOutagesTracked(stack, record, rollback), rollback, release);
     return { ...plan, ...rollbackStatusOf(stack, record, plan.nextRecord?.rollback) };
   }
 
@@ -103,6 +104,13 @@ export function evaluateRollback(
     steps,
     nextRecord: withReleases({ ...nextRecord, ...retained, rollback: checked }, releases),
   };
+}
+
+/** While a rollback is held, a failed service can still be withdrawn, but only once the end of an outage is recorded. */
+function withOutagesTracked(stack: StackSituation, record: StackRecord, { from }: Rollback): StackRecord {
+  if (record.deployment?.hash !== from) return record;
+  const undone = { ...stack, desired: { ...stack.desired, hash: from } };
+  return { ...record, deployment: withOutages(undone, record, record.deployment) };
 }
 
 const isNamed = (name: string) => (service: { readonly name: string }) => service.name === name;
