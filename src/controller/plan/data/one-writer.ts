@@ -280,12 +280,22 @@ function pendingExits(
     const items = sourceNames.flatMap((name) => itemsOf(node, name));
     const [stopping] = items
       .flatMap((item) => item.writers ?? [])
-      .filter((name) => !isStaying(name) && !isJobNamed(name, change));
+      .filter((name) => !isStaying(name) && !isJobNamed(name, change))
+      .filter((name) => name !== next.name || !hasSparedTask(next, node, change));
     const isUnreported = items.some((item) => !item.writers) && idleMs >= 0 && idleMs < UNREPORTED_STOP_MS;
     return stopping !== undefined || isUnreported
       ? `waiting for the container of ${stopping ?? copies.find(isReleased)?.users[0]} on ${hostnameOf(node)} to exit, because ${next.name} takes over ${source}`
       : [];
   });
+}
+
+/** Whether a paused update has left an old task of the service on the node. Only its next update stops that task. */
+function hasSparedTask(next: DataUser, { member }: Node, change: DataChange): boolean {
+  const { id } = liveServiceOf(next, change) ?? {};
+  return change.situation.swarm.tasks.some(
+    ({ serviceId, nodeId, desired, spared }) =>
+      spared && serviceId === id && nodeId === member?.id && desired === 'running',
+  );
 }
 
 /**
