@@ -6,9 +6,10 @@ import { isPathFault } from '../../../model/network.ts';
 import type { ServiceRestart } from '../../../model/record.ts';
 import { PROXY_SERVICE } from '../../../model/sites/route.ts';
 import type { Step } from '../../../model/step.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { isUpdatePaused } from '../drains/placement.ts';
+import { acceptsTasks, isUpdatePaused } from '../drains/placement.ts';
 import { dueAt } from '../drift-correction.ts';
 import { confirmedFaults } from '../network-faults.ts';
 import { holdLabelOf } from '../nodes.ts';
@@ -177,7 +178,16 @@ function reasonCannotRestartTasks(service: ServiceView, swarm: SwarmView): strin
   if (mode !== 'replicated' && mode !== 'global') return 'it is a job';
   if (localData.length > 0 || volatileDataOf(service) !== undefined) return 'the service has local data';
   if (labels[LABEL.drain] === 'wait') return 'it is labelled skep.drain=wait';
+  if (lacksRoomToStartFirst(service, swarm)) return 'no node has room for the task that must start first';
   return updating || isUpdatePaused(service, swarm) ? 'its update has not finished' : null;
+}
+
+/** Such an update never finishes, and the probes ignore a service during its update. */
+function lacksRoomToStartFirst(service: ServiceView, { members }: SwarmView): boolean {
+  const { updateOrder, replicas, hostPorts, maxReplicasPerNode, constraints } = service;
+  const perNode = hostPorts.length > 0 ? 1 : maxReplicasPerNode;
+  if (updateOrder !== 'start-first' || replicas === null || perNode === 0) return false;
+  return replicas >= perNode * members.filter((one) => acceptsTasks(one) && meetsConstraints(constraints, one)).length;
 }
 
 /**
