@@ -8,6 +8,7 @@ import {
   type Invariant,
   isBeingDeleted,
   isBeingRecovered,
+  type Trace,
   type TracedChange,
   type Violation,
 } from '../trace.ts';
@@ -61,12 +62,26 @@ export const S19: Invariant = (trace) =>
       const before = beforeOf(change, host);
       return before !== undefined && mutableHostState(before) !== mutableHostState(host);
     });
+    if (touched.length > 0 && touched.every((host) => leavesAbandonedSwarm(trace, change, host))) return [];
     const others = touched.flatMap((host) => {
       const reason = reasonNotManaged(change, beforeOf(change, host) as WorldMachine, trace.owner);
       return reason === null ? [] : [`${host.id} is changed, and ${reason}`];
     });
     return [...others, ...unmanagedSwarmChanges(change)].map((why) => violation('S19', change, why));
   });
+
+/** Whether the host leaves a swarm that was this cluster's until an operator started over, while the host was off. */
+function leavesAbandonedSwarm(trace: Trace, change: TracedChange, host: WorldMachine): boolean {
+  const swarm = beforeOf(change, host)?.membership?.swarm;
+  if (change.cause !== 'leave' || swarm === undefined) return false;
+  return changesOf(trace, 'write-record').some(
+    ({ at, cluster, before, after }) =>
+      at < change.at &&
+      cluster === change.cluster &&
+      before?.record?.swarmId === swarm &&
+      after?.record?.swarmId === null,
+  );
+}
 
 /** The host state that skep can change: swarm membership, engine and claim. */
 const mutableHostState = ({ membership, joining, host }: WorldMachine): string =>

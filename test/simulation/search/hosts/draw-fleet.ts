@@ -48,7 +48,7 @@ export function drawFleet(dice: Dice, name: string): Fleet {
 /** The server that an operator adds later. */
 const UNLISTED = 's9';
 
-/** Half of the seeds. The others include those in fixed-seeds.json that once failed, which keep their schedules. */
+/** Half of the seeds. Another choice would change the schedules of the failed seeds in fixed-seeds.json. */
 export const startsFromInit = (seed: number): boolean => [1, 3, 4, 7].includes(seed % 8);
 
 /** Draws a cluster as `skep init` declares it: without a spare server, and with `health.replace: false`. */
