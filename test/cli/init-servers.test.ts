@@ -169,6 +169,18 @@ describe('skep init --replace', () => {
     expect(site.stdout.text()).not.toContain('thumbnails');
   });
 
+  it('advises the restore of a waiting service that moved to the lost server after its backup', async () => {
+    const site = await afterLoss();
+    const at = isoTime(NOW);
+    const backup = { service: 'shop_db', because: '', lastGoodAt: at, bytes: 1, node: 's3', restoreTo: 's2' };
+    site.world.status = {
+      volumes: [{ name: 'pg', node: 's1', users: ['shop_db'], contents: 'files', lastBackupAt: at, state: 'Lost' }],
+      backups: [{ ...backup, state: 'AwaitingRestore', snapshot: { id: 'a1', at, bytes: 1, way: 'files' } }],
+    };
+    await site.type(REPLACE, 'no');
+    expect(site.stdout.text()).toContain(`first run: ${SKEP.restore('prod')}\n`);
+  });
+
   it('asks for firewall rules without the lost server before any change, and reads them at the end', async () => {
     const site = await afterLoss();
     const addresses = ['10.0.0.2', '10.0.0.3', '10.0.0.4'];

@@ -68,9 +68,14 @@ function describeData(cluster: string, lost: string, status: ClusterStatus, now:
         ]
       : [];
   if (volumes.length === 0) return elsewhere.length > 0 ? elsewhere : [`skep knows of no data on ${lost}.`];
-  const hasDestination = status.backups?.some(
-    ({ node, snapshot, restoreTo }) => node === lost && snapshot && restoreTo !== undefined && restoreTo !== lost,
+  const restorable = (status.backups ?? []).filter(({ snapshot, restoreTo = lost }) => snapshot && restoreTo !== lost);
+  // A waiting service reports the node of its backup, which it may have left since.
+  const isWaiting = restorable.some(
+    ({ service, state }) => state === 'AwaitingRestore' && volumes.some(({ users }) => users.includes(service)),
   );
+  const restore = isWaiting
+    ? SKEP.restore(cluster)
+    : restorable.some(({ node }) => node === lost) && SKEP.restoreLostNode(cluster, lost);
   return [
     ...elsewhere,
     `This data on ${lost} has not been restored:`,
@@ -79,11 +84,7 @@ function describeData(cluster: string, lost: string, status: ClusterStatus, now:
       return `  ${name}${users.length > 0 ? ` of ${users.join(', ')}` : ''}: ${backup}`;
     }),
     'A service that is pinned to its data waits for it. Any other service may start with an empty volume.',
-    ...(hasDestination
-      ? [
-          `A surviving server can take the data now. For a shorter outage, first run: ${SKEP.restoreLostNode(cluster, lost)}`,
-        ]
-      : []),
+    ...(restore ? [`A surviving server can take the data now. For a shorter outage, first run: ${restore}`] : []),
   ];
 }
 
