@@ -21,8 +21,11 @@ export interface Hosts {
   docker(name: string, ...args: string[]): Promise<string>;
   /** Founds a swarm by hand. The first `managers` hosts are managers. */
   makeSwarm(managers: number, ...init: string[]): Promise<void>;
-  /** Replaces a host by one with an empty disk, and with the same name, address and host key. */
-  reinstall(name: string): Promise<void>;
+  /**
+   * Replaces a host by one with an empty disk, and with the same name, address and host key.
+   * @param identity gives it a new host key, and this host name. The other methods still take `name`
+   */
+  reinstall(name: string, identity?: { readonly hostname: string }): Promise<void>;
   remove(): Promise<void>;
 }
 
@@ -95,7 +98,7 @@ export async function startHosts(
   await engine.docker('network', 'create', '--subnet', cidr, network);
   const addressOf = (name: string): string => cidr.replace(/\.0\/\d+$/, `.${10 + names.indexOf(name)}`);
 
-  async function start(name: string): Promise<void> {
+  async function start(name: string, hostname = name): Promise<void> {
     mkdirSync(at(name), { recursive: true });
     if (!existsSync(at(name, 'key'))) makeKey(at(name, 'key'));
     writeFileSync(at(name, 'config'), SSHD_CONFIG);
@@ -122,7 +125,7 @@ export async function startHosts(
             `--add-host=download.docker.com:${cidr.replace(/\.0\/\d+$/, '.1')}`,
           ]),
     ];
-    const where = [`--network=${network}`, `--ip=${addressOf(name)}`, `--hostname=${name}`, `--name=${name}`];
+    const where = [`--network=${network}`, `--ip=${addressOf(name)}`, `--hostname=${hostname}`, `--name=${name}`];
     const command = packages === undefined ? ['sh', '-c', BOOT] : ['/sbin/init'];
     await engine.docker('run', '-d', ...flags, ...where, image, ...command);
     if (packages !== undefined) await hosts.on(name, 'sh', '-c', AFTER_BOOT);
@@ -147,16 +150,17 @@ export async function startHosts(
         await hosts.docker(name, 'swarm', 'join', '--token', token, `${addressOf(first)}:2377`);
       }
     },
-    async reinstall(name) {
+    async reinstall(name, identity) {
       await engine.docker('rm', '-fv', name);
-      await start(name);
+      if (identity) rmSync(at(name, 'key'));
+      await start(name, identity?.hostname);
     },
     async remove() {
       for (const name of names) await engine.docker('rm', '-fv', name).catch(() => {});
       rmSync(dir, { recursive: true, force: true });
     },
   };
-  await Promise.all(names.map(start));
+  await Promise.all(names.map((name) => start(name)));
   return hosts;
 }
 
