@@ -87,7 +87,7 @@ const I4: Invariant = (trace) => {
     const isRepeated =
       again &&
       hashOf(again.service) === hashOf(previous) &&
-      !hasCommand(trace, at, again.at, /skep (retry|rollback)/) &&
+      !hasCommand(trace, at, again.at, /skep (retry|rollback|deploy)/) &&
       !actsIn(trace, at - COMMAND_MS / 2, again.at).some(
         ({ action, at: editedAt }) => action === 'edit' && editedAt > at - 5_000,
       );
