@@ -2,7 +2,6 @@ import { Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
-import { withReportedDirectories } from '../../model/data/volatile-data.ts';
 import { type AddCommand, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
@@ -79,6 +78,7 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         if (!swarm.ok || !swarm.value) throw badInput(`the swarm of ${name} does not respond`);
         const { recordedCopies } = await import('../../model/data/legacy-volumes.ts');
         const { describeDisplacement, withDisplacements } = await import('../../model/data/volume-locations.ts');
+        const { withReportedDirectories } = await import('../../model/data/volatile-data.ts');
         const current = withDisplacements(swarm.value, recordedCopies(record, swarm.value.services));
         const movable = mayMove(service, node, withReportedDirectories(current, record.backups));
         if (!movable.ok) throw badInput(movable.problem);
