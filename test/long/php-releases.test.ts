@@ -47,10 +47,12 @@ async function underClient(work: () => Promise<unknown>): Promise<readonly strin
   const client = (async () => {
     for (; !isOver; await sleep(500)) await place().catch(({ message }) => errors.push(message));
   })();
-  await work().finally(() => {
+  try {
+    await work();
+  } finally {
     isOver = true;
-    return client;
-  });
+    await client;
+  }
   await place();
   const gapMs = Math.max(...placed.map(({ at }, i) => at - (placed[i - 1]?.at ?? at)));
   console.log(`${placed.length} orders, ${errors.length} failed requests, longest gap ${gapMs / 1_000} s`);
