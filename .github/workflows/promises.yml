@@ -16,7 +16,7 @@ permissions:
 jobs:
   promises:
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 240
     # Real engines need Debian's packages, root and nesting. They keep their data in /tmp, which must not be an overlay file system.
     container:
       image: node:24-bookworm
