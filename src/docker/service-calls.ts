@@ -2,7 +2,8 @@ import { type EngineCall, segment } from './engine.ts';
 
 /**
  * The requests that change a service. An update replaces the whole spec, so the caller reads the service with one of these
- * requests, and sends back every field that it does not change, including those of a Docker that is newer than skep.
+ * requests, and sends back every field that it does not change, including those of a Docker that is newer than skep. The
+ * exception is skep's own proxy, whose whole spec skep declares.
  */
 
 export const readServiceCall = (idOrName: string): EngineCall => ({

@@ -8,11 +8,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { DEFAULT_RESTIC_IMAGE } from '../../src/model/cluster-spec/backups-schema.ts';
 import { ON_SERVER, SKEP } from '../../src/model/commands.ts';
+import { PROXY_SERVICE } from '../../src/model/sites/route.ts';
+import { importServer } from '../support/databases/servers.ts';
 import { buildOnce } from '../support/engine/build-once.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
+import { imitateNextDocker, NEXT_ENGINE } from '../support/engine/next-docker.ts';
 import { reportOn } from '../support/hosts/installed.ts';
 import { MANAGERS_SERVICE_IMAGE as image } from '../support/hosts/managers.ts';
 import { type NewcomerSite, startNewcomerSite } from '../support/hosts/newcomer.ts';
+import { relayDockerOf } from '../support/hosts/relayed-docker.ts';
 import type { Typist } from '../support/hosts/terminal.ts';
 import { startAcmeLab } from '../support/real-cluster/acme-lab.ts';
 import { CADDY } from '../support/real-cluster/routed-cluster.ts';
@@ -28,6 +32,7 @@ const OVERRIDE = stringify({ services: { web: { deploy: { endpoint_mode: 'dnsrr'
 const BACKED_UP = { deploy: { labels: { 'skep.backup': 'files' } } };
 
 let site: NewcomerSite;
+let lab: Awaited<ReturnType<typeof startAcmeLab>>;
 const onServer = (script: string, server = 's1') => site.hosts.on(server, 'sh', '-c', script);
 const neighbor = (host: number): string => site.hosts.addressOf('s1').replace(/\d+$/, String(host));
 /** An address that is reserved for documentation, on an interface that leads nowhere. */
@@ -75,25 +80,38 @@ async function takeFirstBackup(summary: string): Promise<string> {
   return engine.docker('exec', '-e', password, 'store', ...restic);
 }
 
+async function startAuthority(): Promise<void> {
+  lab = await startAcmeLab([site.hosts.addressOf('s1')], neighbor(1));
+  await Promise.all([lab.startPebble(90 * 24 * 3_600), lab.addRecord('shop.test'), addPublicAddress()]);
+  await site.engine.docker('cp', lab.controllerEnv.NODE_EXTRA_CA_CERTS, 's1:/pebble.crt');
+  await onServer('mkdir -p /etc/ssl/certs && cat /pebble.crt >>/etc/ssl/certs/ca-certificates.crt');
+}
+
+async function deployWithRoute(): Promise<void> {
+  await site.loadImage('s1');
+  await site.engine.docker('cp', lab.proxyTar, 's1:/proxy.tar');
+  await site.hosts.docker('s1', 'import', '/proxy.tar', CADDY);
+  const https = JSON.stringify({ image: CADDY, acme: lab.acme });
+  site.write('clusters/prod.yaml', `${site.read('clusters/prod.yaml')}  https: ${https}\n`);
+  await site.type('skep deploy --route shop.test=web:8080 --acme-email you@shop.test');
+}
+
+async function visit(): Promise<string> {
+  const options = { host: lab.entrance, servername: 'shop.test', headers: { host: 'shop.test' }, ca: lab.roots };
+  return textOf((await once(get({ ...options, agent: false }), 'response'))[0]);
+}
+
 describe('a bare server', () => {
-  let lab: Awaited<ReturnType<typeof startAcmeLab>>;
   let summary = '';
   function writeProject(version: string, more = {}): void {
     const command = ['sh', '-c', `echo >/uploads/${version}; echo started ${version}; exec serve 8080 ${version}`];
     const web = { image, command, volumes: ['uploads:/uploads'], ...more };
     site.write('compose.yaml', stringify({ name: 'shop', services: { web }, volumes: { uploads: null } }));
   }
-  async function visit(): Promise<string> {
-    const options = { host: lab.entrance, servername: 'shop.test', headers: { host: 'shop.test' }, ca: lab.roots };
-    return textOf((await once(get({ ...options, agent: false }), 'response'))[0]);
-  }
 
   beforeAll(async () => {
     site = await startNewcomerSite('bare-server', ['s1'], ['s1']);
-    lab = await startAcmeLab([site.hosts.addressOf('s1')], neighbor(1));
-    await Promise.all([lab.startPebble(90 * 24 * 3_600), lab.addRecord('shop.test'), addPublicAddress()]);
-    await site.engine.docker('cp', lab.controllerEnv.NODE_EXTRA_CA_CERTS, 's1:/pebble.crt');
-    await onServer('mkdir -p /etc/ssl/certs && cat /pebble.crt >>/etc/ssl/certs/ca-certificates.crt');
+    await startAuthority();
     writeProject('v1');
     site.write('compose.skep.yaml', OVERRIDE);
     await commitProject();
@@ -119,12 +137,7 @@ describe('a bare server', () => {
   });
 
   it('serves the project over HTTPS', async () => {
-    await site.loadImage('s1');
-    await site.engine.docker('cp', lab.proxyTar, 's1:/proxy.tar');
-    await site.hosts.docker('s1', 'import', '/proxy.tar', CADDY);
-    const https = JSON.stringify({ image: CADDY, acme: lab.acme });
-    site.write('clusters/prod.yaml', `${site.read('clusters/prod.yaml')}  https: ${https}\n`);
-    await site.type('skep deploy --route shop.test=web:8080 --acme-email you@shop.test');
+    await deployWithRoute();
     expect(await visit()).toBe('v1\n');
   });
 
@@ -140,6 +153,70 @@ describe('a bare server', () => {
     expect(await visit()).toBe('v2\n');
     expect(await site.type('skep status')).toContain('Healthy');
     expect(await site.type('skep logs prod shop_web')).toContain('started v2');
+  });
+});
+
+describe('a server whose Docker is newer than skep', () => {
+  const POSTGRES = '127.0.0.1:1/postgres:17';
+  const { manner, updates } = imitateNextDocker();
+  let relay: { end(): void } | undefined;
+  let summary = '';
+  function writeProject(version: string): void {
+    const web = { image, command: ['serve', '8080', version] };
+    const db = {
+      image: POSTGRES,
+      environment: { POSTGRES_PASSWORD: 'shop' },
+      volumes: ['db:/var/lib/postgresql/data'],
+    };
+    site.write('compose.yaml', stringify({ name: 'shop', services: { web, db }, volumes: { db: null } }));
+  }
+  const query = (sql: string) => site.type(`skep exec db -- psql -h 127.0.0.1 -U postgres -P pager=off -Atc "${sql}"`);
+  async function importImage(tar: string, _: string, changes: readonly string[]): Promise<void> {
+    await site.engine.docker('cp', tar, 's1:/image.tar');
+    await site.hosts.docker('s1', 'import', ...changes.map((one) => `--change=${one}`), '/image.tar', POSTGRES);
+  }
+
+  beforeAll(async () => {
+    site = await startNewcomerSite('next-server', ['s1'], ['s1']);
+    // skep verifies the version that it installs, which the relay would misreport.
+    await onServer('apt-get -qq update && apt-get -qqy install docker-ce && systemctl enable --now docker');
+    await Promise.all([startAuthority(), importServer({ importImage }, 'postgres-17')]);
+    relay = await relayDockerOf(site.hosts, 's1', manner);
+    writeProject('v1');
+    const override = { deploy: { endpoint_mode: 'dnsrr' } };
+    site.write('compose.skep.yaml', stringify({ services: { web: override, db: override } }));
+    await commitProject();
+  });
+  afterAll(async () => {
+    lab?.stop();
+    await site?.down();
+    relay?.end();
+  });
+
+  it('becomes a cluster, and serves the project over HTTPS', async () => {
+    summary = await site.type(`skep init root@${site.hosts.addressOf('s1')}`);
+    expect(summary).toContain(NEXT_ENGINE);
+    await limitPorts(summary, 's1');
+    await deployWithRoute();
+    expect(await visit()).toBe('v1\n');
+  });
+
+  it('takes a backup and a second release', async () => {
+    await eventually('PostgreSQL responds', 60_000, () => query("create table notes as select 'saved' as note"));
+    await takeFirstBackup(summary);
+    writeProject('v2');
+    await site.type('skep deploy');
+    expect(await visit()).toBe('v2\n');
+  });
+
+  it('restores the database with updates that keep the unknown fields', async () => {
+    await query('drop table notes');
+    await site.type('skep restore prod db');
+    expect(await query('select note from notes')).toContain('saved');
+    expect(await site.type('skep status')).toContain('Healthy');
+    expect(updates).toContainEqual({ service: 'shop_db', keepsField: true });
+    // skep declares its own proxy whole, as `docker stack deploy` declares a stack's services.
+    expect(updates.filter(({ service, keepsField }) => !keepsField && service !== PROXY_SERVICE)).toEqual([]);
   });
 });
 
