@@ -406,10 +406,10 @@ export const GUARDS: readonly Guard[] = [
   guard(
     'S29',
     'a database on an anonymous volume is not stopped',
-    `${PLAN}moves/before-stop.test.ts`,
+    `${PLAN}moves/preparation.test.ts`,
     'S29: is not moved, whether its mounts',
   ),
-  guard('S29', 'all replicas stop', `${PLAN}moves/before-stop.test.ts`, 'S29: all replicas of a pinned service stop'),
+  guard('S29', 'all replicas stop', `${PLAN}moves/preparation.test.ts`, 'S29: all replicas of a pinned service stop'),
   guard(
     'S17',
     'a rollout pauses no node with data',
