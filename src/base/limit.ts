@@ -36,6 +36,14 @@ export async function withTimeout<T>(
   }
 }
 
+/** A signal that aborts after `ms` of real time, or when `outer` does. */
+export function timeoutSignal(outer: AbortSignal, ms: number): AbortSignal {
+  const timeout = AbortSignal.timeout(ms);
+  // Node.js 20 garbage-collects a timeout that only `AbortSignal.any` refers to, so it never fires. A listener retains it.
+  timeout.addEventListener('abort', () => {}, { once: true });
+  return AbortSignal.any([outer, timeout]);
+}
+
 function aborted(signal: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });

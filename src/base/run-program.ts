@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { assertSpawned } from './assert-spawned.ts';
+import { timeoutSignal } from './limit.ts';
 import { tailOf } from './tail.ts';
 
 interface ProcessResult {
@@ -39,7 +40,7 @@ export const runProgram: RunProgram = (program, args, { env, input = '', limitMs
       spawn(resolveOnPath(program), args, {
         env,
         cwd: '/',
-        signal: AbortSignal.any([signal, AbortSignal.timeout(limitMs)]),
+        signal: timeoutSignal(signal, limitMs),
         killSignal: 'SIGKILL',
       }),
     );

@@ -22,3 +22,14 @@ it('starting a process fails with a clear error when too many files are open', (
   });
   expect([ran.stdout, ran.stderr]).toEqual([expect.stringContaining('too many open files'), '']);
 });
+
+it('kills a process at its time limit, also after a garbage collection', () => {
+  const main = `
+    import { runProgram } from ${JSON.stringify(String(SOURCE))};
+    const running = runProgram('sleep', ['20'], { env: {}, limitMs: 300 }, new AbortController().signal);
+    setImmediate(gc);
+    process.stdout.write(String((await running).code));
+  `;
+  const args = ['--expose-gc', '--import', LOADER, '--input-type=module', '-e', main];
+  expect(spawnSync(process.execPath, args, { encoding: 'utf8', cwd: import.meta.dirname }).stdout).toBe('null');
+});

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { timeoutSignal } from '../../base/limit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
@@ -174,7 +175,7 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
       write<void>({ method: 'DELETE', path: `/networks/${Id}` }).catch(ignoreRefusal),
     /** Pulls the image to the manager, and returns the error if that fails. */
     pullImage(image: string): Promise<Error | undefined> {
-      const limit = AbortSignal.any([signal, AbortSignal.timeout(PULL_MS.total)]);
+      const limit = timeoutSignal(signal, PULL_MS.total);
       return pullImage(engine, image, limit, { limitMs: PULL_MS.start }).catch((error) => error);
     },
     /**

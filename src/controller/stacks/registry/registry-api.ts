@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { followRequest, retryAfterMs } from '../../../base/http/request.ts';
+import { timeoutSignal } from '../../../base/limit.ts';
 import { parseImageName } from '../../../model/image-reference.ts';
 import type { RegistryLogin } from './registry-logins.ts';
 import { authorize } from './registry-token.ts';
@@ -48,7 +49,7 @@ export const resolveTag: ResolveTag = async (
   signal,
 ) => {
   const { host, repository, tag } = parseImageName(image);
-  const requestSignal = AbortSignal.any([signal, AbortSignal.timeout(REGISTRY_TIMEOUT_MS)]);
+  const requestSignal = timeoutSignal(signal, REGISTRY_TIMEOUT_MS);
   const failure = (reason: string, waitMs = 0): TagLookupResult => ({ ok: false, why: `${host} ${reason}`, waitMs });
   const tlsOptions = { isInsecure, certificates: join(certificatesDir, host) };
   let scheme = 'https';

@@ -8,6 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { z } from 'zod';
+import { timeoutSignal } from '../../../base/limit.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { oneLine } from '../../../docker/problems.ts';
 import { firstFileOf } from '../../../docker/tar.ts';
@@ -52,7 +53,7 @@ export function sqliteCheck(finished: FinishedContainer, closed: AbortSignal): F
   if (finished.result.problem !== null || files.length === 0) return null;
   return {
     activity: 'checking the integrity of SQLite files',
-    run: () => checkAll(finished, files, AbortSignal.any([closed, AbortSignal.timeout(TIMEOUT_MS)])),
+    run: () => checkAll(finished, files, timeoutSignal(closed, TIMEOUT_MS)),
   };
 }
 
