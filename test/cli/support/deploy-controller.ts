@@ -40,8 +40,12 @@ export async function aProjectWithController(files: Readonly<Record<string, stri
   /** Returns the exit code, and the output of this command alone. */
   async function run(...argv: readonly string[]) {
     const output = createOutput();
-    const clock = { ...sim.clock, sleep: () => reconcile() };
-    const code = await runCli(argv, { ...context, clock, stdout: output, stderr: output });
+    // A command takes a failed sleep for an interrupt, and would poll forever because the time no longer advances.
+    const failure = new AbortController();
+    const clock = { ...sim.clock, sleep: () => reconcile().catch((error) => failure.abort(error)) };
+    const signal = AbortSignal.any([context.signal, failure.signal]);
+    const code = await runCli(argv, { ...context, clock, signal, stdout: output, stderr: output });
+    failure.signal.throwIfAborted();
     return { code, output: output.text() };
   }
   return {
