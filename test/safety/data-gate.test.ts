@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import { sha256 } from '../../src/model/hash.ts';
 import type { MachineId } from '../../src/model/ids.ts';
 import {
   aDataCluster,
@@ -38,7 +39,8 @@ describe('the data gate', () => {
       await cluster.sim.clock.step(1);
     }
     expect(cluster.containers()).toEqual(running);
-    return cluster.sim.lastForecast()?.holds[0];
+    // A forecast omits every confirmation.
+    return { why: cluster.sim.lastForecast()?.holds[0]?.why, change: cluster.stack()?.change };
   }
 
   it.each<[string, Readonly<Record<string, Files>>, string]>([
@@ -56,7 +58,21 @@ describe('the data gate', () => {
     ],
   ])('offers no confirmation for %s on a database', async (_, edit, cause) => {
     const hold = await holdOf(edit);
-    expect([hold?.why, hold?.change]).toEqual([expect.stringContaining(cause), undefined]);
+    expect([hold.why, hold.change]).toEqual([expect.stringContaining(cause), undefined]);
+  });
+
+  it('accepts no confirmation for a second replica of a database, even with the digest that it would have', async () => {
+    const digestOf = (service: string, source: string) =>
+      sha256(`${cluster.sim.cluster} deploy shop ${sha256(`replicas ${service} 2 ${source}`).slice(0, 8)}`).slice(
+        0,
+        12,
+      );
+    const confirmable = await holdOf(edited({ kv: redis('/data', { replicas: 2 }) }));
+    expect(confirmable.change).toBe(digestOf('shop_kv', 'shop_kv'));
+    const edit = edited({ db: postgres('data', labelled(HOME, { replicas: 2 })) });
+    await holdOf(edit);
+    await cluster.ask('confirm-change', digestOf('shop_db', 'shop_data'), 0);
+    expect((await holdOf(edit)).why).toContain('several replicas');
   });
 
   it.each<[string, Readonly<Record<string, Files>>, string]>([
@@ -102,7 +118,7 @@ describe('the data gate', () => {
       'different nodes',
     ],
   ])('holds an edit that %s', async (_, edit, cause) => {
-    expect((await holdOf(edit))?.why).toContain(cause);
+    expect((await holdOf(edit)).why).toContain(cause);
   });
 });
 

@@ -116,6 +116,9 @@ describe('a rollback', () => {
     const services = (tag: string) => ({ migrate: migration(tag), web: web(tag, { volumes: ['data:/notes'] }) });
     const cluster = await aSingleServer(services('1'));
     await release(cluster, services('2'));
+    expect(cluster.stack()?.rollbackTargets).toMatchObject([
+      { steps: [{ service: 'shop_web' }], jobs: [{ name: 'shop_migrate' }] },
+    ]);
     await rollBack(cluster);
     expect([cluster.stack()?.state, await cluster.imageOf('web')]).toEqual(['Held', 'web:2']);
     cluster.ask('confirm-change', { change: cluster.stack()?.change ?? '' });

@@ -188,6 +188,16 @@ describe('a reinstalled server', () => {
     expect(world.state()?.notRestored?.id).toBe(lost);
   });
 
+  it('keeps the service waiting if its --empty has expired', () => {
+    const { world, join } = afterLeaving(NEW_DISK);
+    world.settle();
+    join(NEW_DISK, {});
+    world.request('restore', { empty: true, until: world.now });
+    world.settle();
+    expect(world.result()).toMatchObject({ kind: 'StartEmpty', hasSucceeded: false });
+    expect(isAwaitingRestore(world.service())).toBe(true);
+  });
+
   it('is not held again after a restore', () => {
     const { world, join } = afterLeaving(NEW_DISK);
     world.settle();

@@ -28,6 +28,16 @@ describe('a restore', () => {
     },
   );
 
+  it('swaps only once the task has stopped, and gives up after ten minutes', () => {
+    const world = aBackedUpWorld();
+    world.tasksStop = false;
+    world.restore();
+    world.settle();
+    expect([world.placed, world.kinds()]).toEqual([[STOP], ['stage']]);
+    world.repeat(1, {}, 11 * MINUTE);
+    expect([world.kinds(), world.result()]).toMatchObject([['stage', 'discard'], failure('did not stop')]);
+  });
+
   it('accepts a snapshot that the record does not list', () => {
     const world = aBackedUpWorld();
     world.restore({ snapshot: aSnapshot('ancient', 1, { service: 'other_db' }), dropDatabases: true });

@@ -67,7 +67,8 @@ export function aBackupWorld(
     const placed = all
       .filter(runs)
       .map((one) => aTask(one.name, `n-${pinnedNodeFromConstraints(one) ?? world.unpinnedOn}`));
-    at = { ...at, swarm: { ...at.swarm, services: all, tasks: placed.filter(({ nodeId }) => nodeId !== `n-${lost}`) } };
+    const tasks = world.tasksStop ? placed.filter(({ nodeId }) => nodeId !== `n-${lost}`) : at.swarm.tasks;
+    at = { ...at, swarm: { ...at.swarm, services: all, tasks } };
   }
 
   function perform(step: Step): void {
@@ -111,6 +112,8 @@ export function aBackupWorld(
     repository: [] as readonly Snapshot[],
     listingError: null as string | null,
     tasksRun: true,
+    /** False: the tasks stay as they are, even if their service is scaled to zero. */
+    tasksStop: true,
     stacks: [] as readonly ObservedStack[],
     /** Tasks with this image do not start. */
     brokenImage: null as string | null,
