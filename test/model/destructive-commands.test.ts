@@ -63,6 +63,10 @@ it('the controller puts no command that discards live data into a sentence witho
   expect(sourcesMatching('controller', unmarked)).toEqual([]);
 });
 
+it('no operation puts the command that leaves a swarm into a sentence without offerCommand', () => {
+  expect(sourcesMatching('operations', /\$\{\w+\.(forceLeaveSwarm|leave)\(/)).toEqual([]);
+});
+
 it('the help of skep deploy --force has an effect for each file that reads the option', () => {
   const effects = {
     'confirm-plan.ts': 'edited files',

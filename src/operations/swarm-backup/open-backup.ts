@@ -2,6 +2,7 @@ import { CliError } from '../../base/exit.ts';
 import { generateMachineNames } from '../../controller/plan/pools/machines.ts';
 import type { BackupSummary } from '../../controller/plan/recovery/propose.ts';
 import { ON_SERVER } from '../../model/commands.ts';
+import { offerCommand } from '../../model/destructive-commands.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
 import type { ClusterView } from '../../model/observed.ts';
 import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
@@ -51,7 +52,10 @@ function restoreTargetOf({ record, infrastructure }: ClusterView, sourceMachine:
   if (target !== undefined) return target;
   // Only these belong to the lost swarm. Any other server may be in a working swarm.
   const oldManagerIds = machines.flatMap(({ id, pool, engine }) => (pool === MANAGERS && engine !== null ? [id] : []));
-  const leaveHint = oldManagerIds.length === 0 ? '' : `, or run on ${oldManagerIds[0]}: ${ON_SERVER.forceLeaveSwarm()}`;
+  const [oldManager] = oldManagerIds;
+  const leaveHint = oldManager
+    ? `. ${offerCommand(`Or, on ${oldManager}, to delete its copy of the swarm's state`, ON_SERVER.forceLeaveSwarm())}`
+    : '';
   throw new CliError(
     `no server with pool: managers is available for the restore. One must be reachable and in no swarm: install Docker on one${leaveHint}`,
   );
