@@ -51,6 +51,13 @@ describe("a stack's page", () => {
     expect(await web.text('/clusters/demo/stacks/shop', { as: 'eye' })).not.toContain('/do/');
   });
 
+  it('names its state as the list of stacks does', async () => {
+    const web = await createWebHarness();
+    const stacks = (file.status.stacks ?? []).map((stack) => ({ ...stack, state: 'RolledBack' as const }));
+    await web.show({ ...file, status: { ...file.status, stacks } });
+    expect(textOf(await web.text('/clusters/demo/stacks/blog'))).toMatch(/blog . Rolled back/);
+  });
+
   it('has its hold', async () => {
     const { web } = await aHeldUpgrade();
     expect(await web.text('/clusters/demo/stacks/shop', { as: 'ada' })).toContain('Upgrade the database');

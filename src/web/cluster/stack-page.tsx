@@ -7,7 +7,7 @@ import type { ShownStack } from '../../report/stacks.ts';
 import { capitalizeSentence, HoldCard } from '../hold-card.tsx';
 import { Badge, Frame, NoControllerBanner, type Viewer } from '../parts.tsx';
 import { shownHoldsOf } from '../shown-holds.ts';
-import { stackPath } from '../table.tsx';
+import { stackPath, toWords } from '../table.tsx';
 import { Relative, Timed } from '../time.tsx';
 import { Backups, Jobs } from './data-tables.tsx';
 import { Deployments, RollbackLink } from './deployments.tsx';
@@ -38,21 +38,16 @@ export const StackPage = ({ file: { status, ...rest }, stack, viewer, alive }: S
   // A pause stops the releases of every stack.
   const holds = shownHoldsOf(own.status).filter(({ reason }) => reason === 'StackHeld' || reason === 'Paused');
   const state = stackStateOf(stack);
+  const label = toWords(state.label);
   const lostQuorum = describeLostQuorum(status);
   return (
-    <Frame
-      title={`${name} ${state.label} · ${cluster}`}
-      depth={3}
-      live
-      here={stackPath(cluster, name)}
-      byToken={byToken}
-    >
+    <Frame title={`${name} ${label} · ${cluster}`} depth={3} live here={stackPath(cluster, name)} byToken={byToken}>
       <nav class="path">
         <a href={`clusters/${cluster}`}>{cluster}</a>
       </nav>
       <div class="title">
         <h1>{name}</h1>
-        <Badge of={{ ...state, code: state.label }} />
+        <Badge of={{ ...state, label, code: state.label }} />
         <span class="quiet">
           changed <Relative at={since} now={now} />
           {commit && (
