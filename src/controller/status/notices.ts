@@ -49,7 +49,7 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...engineBugNotices(observed, desired),
     ...disconnectedNodeNotices(observed, desired),
     ...networkNotices(observed),
-    ...recurringCrashNotices(observed),
+    ...recurringCrashNotices(observed, desired),
     ...unknownHashNotices(observed, desired, record),
     ...outdatedAgentNotices(observed),
     ...apiLimitNotices(observed, record),
@@ -145,13 +145,17 @@ function newerImageNotices({ infrastructure }: Observed, record: ClusterRecord |
   });
 }
 
-function recurringCrashNotices(observed: Observed): Notice[] {
+/** The mute tells skep that a worker's exits with 0 are intended, so it removes that notice. Other crashes stay visible. */
+function recurringCrashNotices(observed: Observed, desired: Desired | null): Notice[] {
+  const mutes = (desired?.spec.spec.alerts?.mute ?? []).filter(({ reason }) => reason === 'RecurringCrashes');
   const { services = [], members = [] } = swarmOf(observed) ?? {};
   return services.flatMap(({ name, recurringCrash, deployment }): Notice[] => {
     if (!recurringCrash) return [];
+    const isExpected = deployment?.recycling?.isExpected && recurringCrash.exitCode === 0;
+    if (isExpected && mutes.some(({ subject = name }) => subject === name)) return [];
     const { message, nextStep } = diagnose(recurringCrash, members);
     const what = `Docker keeps restarting service ${name}: ${message}`;
-    const advice = deployment?.recycling?.isExpected
+    const advice = isExpected
       ? 'if the worker exits on purpose, mute RecurringCrashes for it: see docs/guides/monitoring.md; otherwise read its log'
       : nextStep;
     return [{ kind: 'RecurringCrashes', subject: serviceSubject(name), what, ...remediedBy(advice) }];

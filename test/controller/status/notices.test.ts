@@ -12,6 +12,7 @@ import {
   anInfrastructure,
   anObserved,
   aRecord,
+  aService,
   aSwarm,
   asManager,
   START,
@@ -214,4 +215,18 @@ describe('notices', () => {
   ])('MachineHashUnknown for a machine with hash %s when the record has the inputs %j: %s', (hash, hashInputs, is) => {
     expect(kinds({ hash, record: { hashInputs } })).toEqual(is ? ['MachineHashUnknown'] : []);
   });
+});
+
+it.each([
+  ['is reported', 0, 'other', true],
+  ['is not reported once that is muted', 0, 'worker', false],
+  ['is still reported for its crashes, although they are muted', 1, 'worker', true],
+])('a worker that exits on purpose %s', (_, exitCode, subject, isReported) => {
+  const worker = aService('worker', {
+    recurringCrash: { node: null, state: 'complete', image: 'worker', exitCode, error: null, constraints: [] },
+    deployment: { recycling: { waiting: 0, isExpected: true } },
+  } as never);
+  const observed = anObserved({ swarm: { ok: true, value: aSwarm({ services: [worker] }) } });
+  const desired = aDesired({ spec: { alerts: { mute: [{ reason: 'RecurringCrashes', subject }] } } });
+  expect(noticesOf(observed, desired, aRecord()).some(({ kind }) => kind === 'RecurringCrashes')).toBe(isReported);
 });
