@@ -96,6 +96,8 @@ function describeState({ live, isDeclared, images, version, hasFailed }: Service
     return `${live.isCompleted ? 'completed' : live.running > 0 ? 'running' : 'waiting for its next run'} with ${subject}`;
   }
   if (live.declared === 0) return `stopped, with ${subject}`;
+  if (live.running === 0 && live.update === 'updating' && !hasFailed && !live.cause)
+    return `is being updated to ${subject}, and has no running task yet`;
   if (live.running === 0) return `down, with ${subject}${cause}`;
   const tasks = live.running < (live.declared ?? 0) ? ` on ${live.running} of ${live.declared} tasks` : '';
   if (hasFailed && version === 'previous') return `runs ${subject}${tasks}, because the new one failed${cause}`;

@@ -76,7 +76,11 @@ export async function listDeployments(
     const target = describeLastHealthy(each);
     const refusal = refusalOf(each.rollbackTargets?.[0] ?? { steps: [] });
     const limit = each.rollback?.services ? `${each.rollback.services.join(', ')} of ` : '';
-    if (each.rollback?.isComplete) printStderr(context, printable(`${limit}${each.name} is rolled back to ${target}.`));
+    const withdrawn = each.rollback?.by === null && each.rollback.services?.join(', ');
+    const undone = withdrawn
+      ? `skep withdrew the new version of ${withdrawn}.`
+      : `${limit}${each.name} is rolled back to ${target}.`;
+    if (each.rollback?.isComplete) printStderr(context, printable(undone));
     else if (each.rollback)
       printStderr(
         context,

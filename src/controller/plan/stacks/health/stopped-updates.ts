@@ -57,6 +57,10 @@ export function rollbackReasonsOf(
   return Object.fromEntries(entries);
 }
 
+/** Whether Docker is replacing the service's tasks, and none has failed. With `stop-first`, it then lacks one for a while. */
+export const isUpdatingNormally = ({ updating, failure, deployment }: ServiceView): boolean =>
+  updating && !failure && !deployment?.error?.isOfThis;
+
 /**
  * Reports updates that were paused, rolled back or withdrawn, together with the other services that lack tasks. The
  * service with the smallest share of running tasks comes first. Null if there is no such update. A paused manual update
@@ -87,6 +91,9 @@ export function evaluateStoppedUpdates(
     const withdrawal = withdrawalOf(service, stack, current);
     if (withdrawal) return { share, withdrawn: name, text: describeWithdrawal(service, withdrawal, isShort) };
     if (name in rolledBack) return { share, text: withCause(`${name} was rolled back`, rolledBack[name]) };
+    // Above any share, so that it comes last.
+    if (isShort && isUpdatingNormally(service))
+      return { share: 2, text: `${name} is still being updated, with ${counts}` };
     if (!paused.includes(service)) return isShort ? { share, text: `${name} has ${counts}` } : [];
     // A task that started after the last failure may be about to crash too.
     const hasSurvived = (deployment?.startedAt ?? Number.POSITIVE_INFINITY) < (deployment?.error?.at ?? 0);

@@ -9,6 +9,7 @@ import { SLOW_RECHECK_MS } from '../../situation.ts';
 import { taskCountsOf } from '../health/health.ts';
 import { watchOf } from '../health/outages.ts';
 import { migrationWaitOf } from '../health/slow-starts.ts';
+import { isUpdatingNormally } from '../health/stopped-updates.ts';
 import { hasDesiredVersion, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { currentRelease, describeRelease, targetsOf, withLastCommit } from './releases.ts';
 import { startRollback } from './rollback-requests.ts';
@@ -104,7 +105,7 @@ function withRollbackAdvice(
 ): StackPlan {
   const down = servicesChangedBy(target, stack).filter((service) => {
     const { running, declared } = taskCountsOf([service], stack.situation.swarm);
-    return running === 0 && declared > 0;
+    return running === 0 && declared > 0 && !(plan.failure?.reason === 'UpdateStopped' && isUpdatingNormally(service));
   });
   const isRetryNext =
     plan.isRetryable && (plan.failure?.reason === 'UpdateStopped' || plan.failure?.reason === 'Timeout');

@@ -109,6 +109,16 @@ it.each([
   expect(because.split(cause), because).toHaveLength(2);
 });
 
+it('a withdrawal does not blame a service whose new task is still starting', async () => {
+  const cluster = await aSingleServer(withJob('1', { web: { image: 'web:1' }, worker: { image: 'worker:1' } }));
+  const worker = { image: 'worker:not-listening' };
+  await cluster.deploy(withJob('2', { web: { image: 'web:fails' }, worker }), 2_000);
+  for (let i = 0; i < 30 && !cluster.stack()?.rollback?.isComplete; i++) await cluster.reconcileFor(2_000);
+  const { cause, because } = cluster.stack() ?? {};
+  expect(cause).toMatch(/^skep withdrew the new version of shop_web.*shop_worker is still being updated, with 0 of 1/);
+  expect(because).not.toContain('is down');
+});
+
 describe('a worker that exits with 0', () => {
   const app = (tag: string, keys: object = {}) => ({
     worker: { image: `worker:${tag}`, restart: 'unless-stopped', ...keys },
@@ -167,6 +177,15 @@ describe('a worker that exits with 0', () => {
     expect(cluster.sim.worlds.read(cluster.sim.cluster)?.record?.deployments?.shop?.recycling).toHaveProperty(
       'shop_worker',
     );
+  });
+
+  it('is expected to exit after a rollback to it, although later versions kept running', async () => {
+    const cluster = await aSingleServer(app('finishes-30s'));
+    for (const tag of ['finishes-2s', '3', '4']) await cluster.deploy(app(tag), 40_000);
+    await cluster.operate('rollback', 'demo', 'shop', '--to', cluster.stack()?.rollbackTargets?.[1]?.id ?? '');
+    await cluster.reconcileFor(20_000);
+    expect(await cluster.imageOf('worker')).toBe('worker:finishes-2s');
+    expect(cluster.stack()).toMatchObject({ state: 'RolledBack', rollback: { isComplete: true } });
   });
 
   it.each<[string, string, object]>([
@@ -228,6 +247,7 @@ describe('a release whose site responds with errors', () => {
     expect(cluster.failed()).toEqual(services);
     expect((await cluster.skep('status', 'demo')).stdout.match(/withdrew/g)).toHaveLength(1);
     expect((await cluster.skep('explain', 'demo', 'shop_php')).stdout).toContain('Last log lines of');
+    expect((await cluster.skep('deployments', 'demo')).stderr).toContain('withdrew the new version of shop_php');
   });
 
   it.each([
