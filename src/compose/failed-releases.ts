@@ -48,8 +48,8 @@ export interface LiveStack {
   readonly down: readonly string[];
   /** Those that are between two crashes. */
   readonly crashing?: readonly string[];
-  /** Services were withdrawn or rolled back, so they have older versions than the previous files. */
-  readonly isRolledBack: boolean;
+  /** Those that were withdrawn or rolled back, and may have other settings than in the previous files. */
+  readonly withOlderSettings?: readonly string[];
 }
 
 /** A release of one service. Without `previous`, it is any later one, with a new image and a new run of every job. */
@@ -191,7 +191,9 @@ function restartOf(release: Release, jobs: readonly string[]): FailedRelease {
   const earlier = stack.after?.join(' or ');
   const unless = [
     ...(hasSecrets && !previous ? ['the release changes one of its secrets'] : []),
-    ...(hasSecrets && previous && live?.isRolledBack ? ['the release that was undone changed one of its secrets'] : []),
+    ...(hasSecrets && previous && live?.withOlderSettings?.includes(key)
+      ? ['the release that was undone changed one of its secrets']
+      : []),
     ...(earlier && mayHaveMigrated ? [`stack ${earlier} has a database`] : []),
   ].join(', or ');
   const needsJob = migrationJob !== undefined && (Boolean(earlier) || risksOf(release).database !== undefined);

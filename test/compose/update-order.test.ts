@@ -206,7 +206,7 @@ describe('the plan for a failed release', () => {
     const lines = describeReleases(after.entry, after.file, before.file, {
       finished: [],
       down: [],
-      isRolledBack: true,
+      withOlderSettings: ['web'],
     });
     expect(linesOf(lines)).toEqual([expect.stringMatching(/unless the release that was undone changed/)]);
   });

@@ -26,7 +26,14 @@ export function describeGaps(
     crashing: (status ? crashLoopsOf(status.status) : []).flatMap((service) =>
       service.stack === stack.name && !service.isHanging ? composeKeyOf(service.name, stack.name) : [],
     ),
-    isRolledBack: Boolean(rollback),
+    withOlderSettings: Object.keys(rendered.file.services).filter(
+      (key) =>
+        rollback &&
+        (rollback.cancelSteps?.some(
+          ({ service, changes }) => service === `${stack.name}_${key}` && changes?.length !== 0,
+        ) ??
+          true),
+    ),
   };
   const describe: typeof describeReleases = (entry, file, before) => [
     ...describeReleases(entry, file, before, live),

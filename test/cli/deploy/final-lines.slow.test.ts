@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
+import { describeServiceResults } from '../../../src/cli/deploy/service-results.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import { routesOf } from '../../../src/model/sites/route.ts';
+import type { ServiceStatus } from '../../../src/model/status/service-status.ts';
 import type { Services } from '../../../src/providers/services.ts';
 import { aProjectWithController } from '../support/deploy-controller.ts';
 import { aReleasedTeam, aTeam, composeWith } from '../support/team.ts';
@@ -151,6 +153,15 @@ describe('the last lines of skep deploy', () => {
     expect((await ana.deploy()).output).toMatch(/^Next: .*skep wait demo --stack=shop /m);
   });
 
+  it('do not call a service down that is between its old task and its new one', () => {
+    const live = { running: 0, declared: 1, update: 'updating' } as ServiceStatus;
+    const worker = { name: 'shop_worker', key: 'worker', live, isDeclared: true, images: ['worker:2'] };
+    expect([false, true].flatMap((hasFailed) => describeServiceResults([{ ...worker, hasFailed }]))).toEqual([
+      expect.stringContaining('is being updated to worker:2'),
+      expect.stringContaining('down, with worker:2'),
+    ]);
+  });
+
   it('say that a service is down, and name only the rollback that restores it', async () => {
     const filesOf = (web: object) => ({
       'compose.yaml': JSON.stringify({ services: { web: { volumes: ['/data'], ...web } } }),
@@ -167,6 +178,28 @@ describe('the last lines of skep deploy', () => {
     expect(result.match(/skep \w+ demo.*/g)).toEqual([command]);
     expect(await run(...command.split(' ').slice(1), '--yes-i-know', 'demo')).toMatchObject({ code: 0 });
     expect(stack()?.running).toBe(1);
+  });
+});
+
+describe('the plan after a rollback', () => {
+  it.each([
+    ['does not warn of secrets if only the image was undone', 'a', false],
+    ['warns of secrets if a setting was undone too', 'b', true],
+  ])('%s', async (_, LEVEL, warns) => {
+    const filesOf = (tag: string, environment: object) => ({
+      'compose.yaml': JSON.stringify({ services: { web: { image: `web:${tag}`, environment } } }),
+      'compose.override.yaml': '{}',
+    });
+    const { deploy, put, reconcile, stack } = await aProjectWithController(filesOf('1', { TOKEN: 'a', LEVEL: 'a' }));
+    await deploy();
+    await put('My.Shop', filesOf('fails', { TOKEN: 'a', LEVEL }));
+    await deploy();
+    await reconcile(5);
+    expect(stack()?.rollback?.isComplete).toBe(true);
+    await put('My.Shop', filesOf('3', { TOKEN: 'a', LEVEL }));
+    const { output } = await deploy();
+    expect(output).toContain('the previous version restarts');
+    expect(output.includes('the release that was undone'), output).toBe(warns);
   });
 });
 

@@ -80,7 +80,7 @@ export const lateOutcomes: Invariant = (trace) =>
     const finished = servicesIn(worldAt(trace, editedAt - 1)).flatMap((other) =>
       ownExitOf(other)?.code === 0 ? other.name.slice('shop_'.length) : [],
     );
-    const live = { finished, down: [], isRolledBack: false };
+    const live = { finished, down: [] };
     const { early, late } = failedReleaseOf(key, file, entry, renderedOf('shop', earlier.compose).file, live);
     const predicted = exit.afterMs < 5_000 ? early : late;
     // A job that never starts, and a removal that never happens, prevent nothing. Nor need a rollback be predicted.
