@@ -122,6 +122,9 @@ it('five good releases pass while the worker recycles itself', async () => {
   expect(errors).not.toContain('status 500');
   for (const command of ['ps prod', 'explain prod worker'])
     expect(await site.ana.type(`skep ${command}`)).toMatch(/shop_worker +Healthy/);
+  expect((await site.ana.attempt('skep doctor prod')).text).not.toMatch(
+    /shop_worker is unavailable|restarting service shop_worker/,
+  );
   await site.ana.type('skep restart prod worker');
   const releases = [2, 3, 4, 5].map((version) => /^RELEASES=(.+)/.exec(site.read(`../output-${version}`))?.[1]);
   expect(await watch(releases.map(String).join(','))).toMatchObject({ code: 0 });

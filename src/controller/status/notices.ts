@@ -13,6 +13,7 @@ import { nodeSubject, serviceSubject } from '../../model/problems/subject.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { diagnose } from '../../model/service/diagnosis.ts';
+import { hasOnlyExpectedExits } from '../../model/service/recycling.ts';
 import type { Notice } from '../../model/status/status.ts';
 import { forwardedPortsOf } from '../../model/swarm/published-ports.ts';
 import { raftOf } from '../../model/swarm/quorum.ts';
@@ -149,9 +150,10 @@ function newerImageNotices({ infrastructure }: Observed, record: ClusterRecord |
 function recurringCrashNotices(observed: Observed, desired: Desired | null): Notice[] {
   const mutes = (desired?.spec.spec.alerts?.mute ?? []).filter(({ reason }) => reason === 'RecurringCrashes');
   const { services = [], members = [] } = swarmOf(observed) ?? {};
-  return services.flatMap(({ name, recurringCrash, deployment }): Notice[] => {
+  return services.flatMap((service): Notice[] => {
+    const { name, recurringCrash } = service;
     if (!recurringCrash) return [];
-    const isExpected = deployment?.recycling?.isExpected && recurringCrash.exitCode === 0;
+    const isExpected = hasOnlyExpectedExits(service);
     if (isExpected && mutes.some(({ subject = name }) => subject === name)) return [];
     const { message, nextStep } = diagnose(recurringCrash, members);
     const what = `Docker keeps restarting service ${name}: ${message}`;

@@ -40,6 +40,10 @@ export function recyclingOf(
 export const restingReplicasOf = ({ deployment }: ServiceView): number =>
   deployment?.recycling?.isExpected ? deployment.recycling.waiting : 0;
 
+/** Whether the exits for which Docker keeps restarting the service are those of a worker that recycles itself. */
+export const hasOnlyExpectedExits = ({ deployment, recurringCrash }: ServiceView): boolean =>
+  deployment?.recycling?.isExpected === true && recurringCrash?.exitCode === 0;
+
 /**
  * Removes the signs of failure from the workers that the record expects to recycle themselves. Their latest start is
  * dropped too: it is no update or recovery, and whatever waits for their tasks to grow older would wait forever.

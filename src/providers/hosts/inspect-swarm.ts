@@ -11,6 +11,7 @@ import type { CheckedServer, SwarmInspection } from '../../model/hosts/swarm-ins
 import type { NodeId } from '../../model/ids.ts';
 import { type NetworkFindings, noFindings } from '../../model/network.ts';
 import { detailOf, type Problem } from '../../model/problem.ts';
+import { withExpectedExits } from '../../model/service/recycling.ts';
 import { hostConditionsScript } from '../remote/maintenance/conditions-script.ts';
 import { parseHostConditions, parseSkippedChecks } from '../remote/maintenance/parse-conditions.ts';
 import { probeNetwork } from '../remote/maintenance/probe-network.ts';
@@ -126,7 +127,7 @@ export async function inspectSwarm(
   });
   return ok({
     self: survey.value.self,
-    swarm: withDisplacements(swarm, recordedCopies(record, swarm.services)),
+    swarm: withDisplacements(withExpectedExits(swarm, record?.deployments), recordedCopies(record, swarm.services)),
     managedBy,
     networks,
     faults,

@@ -39,6 +39,19 @@ describe('the swarm checks of skep doctor', () => {
     ]);
   });
 
+  it.each([
+    ['nothing about a worker that is between two expected exits', true, 0],
+    ['the missing task and the exits of any other service', undefined, 2],
+  ])('report %s', (_, isExpected, count) => {
+    const worker = aService('worker', {
+      replicas: 1,
+      recurringCrash: { node: null, state: 'complete', image: 'worker', exitCode: 0, error: null, constraints: [] },
+      deployment: { recycling: { waiting: 1, isExpected } },
+    } as never);
+    const findings = wrongIn(aSwarmInspection({ swarm: { ...well.swarm, services: [worker] } }));
+    expect(findings.filter(({ saw }) => saw.includes('worker'))).toHaveLength(count);
+  });
+
   it("repeat the firewall command for a swarm on public addresses, with every node's address", () => {
     const seen = withMembers(({ hostname }) => ({ address: hostname === 'w2' ? '203.0.113.12' : '10.0.0.1' }));
     const [finding] = wrongIn(seen).filter(({ saw }) => saw.includes('public address on w2,'));

@@ -7,6 +7,7 @@ import type { CheckedServer, SwarmInspection } from '../../../model/hosts/swarm-
 import { type ClusterName, MANAGERS, type MachineId, type NodeId } from '../../../model/ids.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import type { Machine, Observed } from '../../../model/observed.ts';
+import { hasOnlyExpectedExits } from '../../../model/service/recycling.ts';
 import type { Notice } from '../../../model/status/status.ts';
 import { LOG_ROTATION } from '../../../model/swarm/log-rotation.ts';
 import type { SwarmFinding } from './finding.ts';
@@ -25,8 +26,11 @@ const HOST_CHECKS = [
 
 /** The host conditions of the servers, worded like notices: disks, memory, clocks, updates and restarts. */
 export function checkServers(inspection: SwarmInspection, now: number): readonly SwarmFinding[] {
+  const isExpectedExit = ({ kind, subject }: Notice): boolean =>
+    kind === 'RecurringCrashes' &&
+    inspection.swarm.services.some((service) => service.name === subject?.name && hasOnlyExpectedExits(service));
   const notices = noticesOf(asObserved(inspection, now), null, null).filter(
-    ({ kind }) => !REPORTED_ELSEWHERE.includes(kind),
+    (notice) => !REPORTED_ELSEWHERE.includes(notice.kind) && !isExpectedExit(notice),
   );
   const warn = (check: SwarmFinding['check'], { what, cure, condition }: Notice): SwarmFinding => {
     return {

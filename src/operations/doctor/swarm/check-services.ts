@@ -5,6 +5,7 @@ import { nodesWithOtherCopies } from '../../../model/data/volume-locations.ts';
 import type { SwarmInspection } from '../../../model/hosts/swarm-inspection.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import { diagnose } from '../../../model/service/diagnosis.ts';
+import { restingReplicasOf } from '../../../model/service/recycling.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { plural } from '../../../report/words.ts';
 import type { SwarmFinding } from './finding.ts';
@@ -28,7 +29,7 @@ function checkReplicas({ services, tasks }: SwarmView): readonly SwarmFinding[] 
     if (mode !== 'replicated' || replicas === null || updating) return [];
     const serviceTasks = tasks.filter((task) => task.serviceId === id && task.desired === 'running');
     const running = serviceTasks.filter(({ state }) => state === 'running').length;
-    if (running >= replicas) return [];
+    if (running + restingReplicasOf(service) >= replicas) return [];
     const message = `${running} of ${plural(replicas, 'task')} of ${name} ${running === 1 ? 'is' : 'are'} running`;
     const hasFailed = tasks.some(({ serviceId, state }) => serviceId === id && FAILED_STATES.includes(state));
     if (
