@@ -1,140 +1,230 @@
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { get } from 'node:http';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { stringify } from 'yaml';
 import { systemClock } from '../../src/base/clock.ts';
-import { createEngine, type Engine } from '../../src/docker/engine.ts';
-import type { ClusterName, MachineId } from '../../src/model/ids.ts';
-import { DEFAULT_RAFT_LOG, raftLogFor } from '../../src/model/swarm/raft-log.ts';
-import type { ApiSwarm } from '../../src/providers/swarm/api.ts';
-import { createSwarmUpdates } from '../../src/providers/swarm/swarm-updates.ts';
-import { parseSwarm } from '../../src/providers/swarm/swarm-view.ts';
-import { eventually } from '../support/engine/docker-oracle.ts';
-import { NODE_FLAGS, NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
+import { createEngine } from '../../src/docker/engine.ts';
+import { eventually, membersOf } from '../support/engine/docker-oracle.ts';
+import { NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
+import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
+import {
+  createWorkspace,
+  startController,
+  startSkep,
+  type Workspace,
+} from '../support/real-cluster/controller-process.ts';
+
+/**
+ * dockerd's memory while a config as large as a cluster record is rewritten. Controllers set the Raft settings. The other tests run
+ * during the ten minutes between the first test and the last.
+ */
 
 /** The record of about ten projects. */
 const RECORD_BYTES = 150_000;
+const WRITES = 3_000;
+const MAX_GROWTH_MB = 200;
+const RECOVERY_MS = 600_000;
+const LIMIT_MS = 180_000;
+/** `SnapshotInterval` and `LogEntriesForSlowFollowers`. */
+const SETTINGS = { docker: '10000 500', oneManager: '200 20', severalManagers: '500 500' };
+
 const { signal } = new AbortController();
-const sockets = mkdtempSync(join(tmpdir(), 'skep-raft-'));
+const workspaces: Workspace[] = [];
+const tunnels: ChildProcess[] = [];
 let outer: RealEngine;
-let engine: Engine;
+let hosts: Hosts;
 let revision = 0;
 
-async function startNode(name: string): Promise<void> {
-  await outer.docker(
-    ...[
-      'run',
-      '-d',
-      `--name=${name}`,
-      `--hostname=${name}`,
-      '--cgroupns=host',
-      '--volume=/var/lib/docker',
-      '--tmpfs=/run',
-    ],
-    ...NODE_FLAGS.capAdd.map((capability) => `--cap-add=${capability}`),
-    ...NODE_FLAGS.securityOpt.map((option) => `--security-opt=${option}`),
-    ...[...NODE_FLAGS.binds, `${sockets}:/sockets`].map((bind) => `--volume=${bind}`),
-    ...[NODE_IMAGES.newest, 'dockerd', '-H', 'unix:///var/run/docker.sock', '-H', `unix:///sockets/${name}.sock`],
+const settingsOn = (server: string): Promise<string> =>
+  hosts.docker(
+    server,
+    'info',
+    '-f',
+    '{{with .Swarm.Cluster.Spec.Raft}}{{.SnapshotInterval}} {{.LogEntriesForSlowFollowers}}{{end}}',
   );
-  await eventually(`${name} responds`, 60_000, () => outer.inNode(name, 'version'));
+
+async function newWorkspace(): Promise<Workspace> {
+  const workspace = await createWorkspace();
+  workspaces.push(workspace);
+  return workspace;
 }
 
-const observe = async () => parseSwarm(await engine.call<ApiSwarm>({ method: 'GET', path: '/swarm' }, signal));
-
-async function boundLog(managers: number) {
-  const { version, options, raftLog: current = DEFAULT_RAFT_LOG } = await observe();
-  const raftLog = raftLogFor(current, RECORD_BYTES, Array(managers).fill('28.5.2'));
-  const updates = createSwarmUpdates({
-    engineOf: () => engine,
-    addressOf: async () => '',
-    clock: systemClock,
-    failpoint() {},
-  });
-  await updates.setSwarm(
-    { cluster: 'prod' as ClusterName },
-    'm1' as MachineId,
-    version,
-    { ...options, raftLog },
-    signal,
-  );
-  return (await observe()).raftLog;
-}
-
-async function writeRecord(times: number, bytes = RECORD_BYTES): Promise<void> {
-  for (let n = 0; n < times; n += 1) {
-    const { ID, Version, Spec } = await engine.call<{ ID: string; Version: { Index: number }; Spec: object }>(
-      { method: 'GET', path: '/configs/record' },
-      signal,
-    );
-    const body = { ...Spec, Labels: { revision: String(++revision), record: 'x'.repeat(bytes) } };
-    await engine.call(
-      { method: 'POST', path: `/configs/${ID}/update`, query: { version: Version.Index }, body },
-      signal,
-    );
+/** Runs a controller until the swarm of these managers is Ready and has the settings. An annotation gives the record its size. */
+async function reconcile(
+  workspace: Workspace,
+  managers: readonly string[],
+  settings: string,
+  swarm = {},
+): Promise<void> {
+  const machines = managers.map((name) => ({ name, ssh: hosts.addressOf(name), pool: 'managers' }));
+  const document = {
+    apiVersion: 'skep/v1alpha1',
+    kind: 'ClusterSpec',
+    metadata: { name: 'prod', annotations: { padding: 'x'.repeat(RECORD_BYTES) } },
+    spec: {
+      provider: 'hosts',
+      managers: { count: managers.length },
+      swarm,
+      hosts: { ssh: { config: hosts.sshConfig }, machines },
+    },
+  };
+  await workspace.commit('prod.yaml', stringify(document));
+  const controller = startController(workspace, outer.dockerHost);
+  const [first = ''] = managers;
+  try {
+    await eventually(`the settings are ${settings}`, LIMIT_MS, async () => (await settingsOn(first)) === settings);
+    await eventually('all managers have joined', LIMIT_MS, async () => {
+      const members = await membersOf(outer, first);
+      return members.filter(({ manager }) => /leader|^reachable/i.test(manager)).length === managers.length;
+    });
+    await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
+  } catch (error) {
+    console.log(controller.log().slice(-10_000));
+    throw error;
+  } finally {
+    await controller.stop();
   }
 }
 
-/** After a garbage collection. The resident size follows it only over minutes. */
-async function heapMegabytes(): Promise<number> {
-  const [profile] = await once(
-    get({ socketPath: join(sockets, 'm1.sock'), path: '/debug/pprof/heap?gc=1&debug=1' }),
-    'response',
+async function residentMegabytes(server: string, field = 'VmRSS'): Promise<number> {
+  const line = await hosts.on(server, 'grep', field, '/proc/1/status');
+  return Math.round((Number(/\d+/.exec(line)?.[0]) * 1_024) / 1e6);
+}
+
+/** Creates the config on a manager, and forwards that manager's socket. */
+async function openManager(server: string) {
+  const socketPath = join((await newWorkspace()).specs, 'docker.sock');
+  const flags = ['-N', '-F', hosts.sshConfig, '-oStrictHostKeyChecking=no', '-oUserKnownHostsFile=/dev/null'];
+  tunnels.push(
+    spawn('ssh', [...flags, '-L', `${socketPath}:/var/run/docker.sock`, hosts.addressOf(server)], { stdio: 'ignore' }),
   );
-  return Number(/# HeapAlloc = (\d+)/.exec(await text(profile))?.[1]) / 1e6;
+  const engine = createEngine({
+    clock: systemClock,
+    poolSize: 1,
+    limitMs: 60_000,
+    connect: async () => connect(socketPath),
+  });
+  await eventually('the socket is forwarded', 60_000, () => engine.call({ method: 'GET', path: '/version' }, signal));
+  await engine.call({ method: 'POST', path: '/configs/create', body: { Name: 'record', Data: 'eA==' } }, signal);
+  return {
+    async write(times: number, bytes = RECORD_BYTES): Promise<void> {
+      for (let n = 0; n < times; n += 1) {
+        const { ID, Version, Spec } = await engine.call<{ ID: string; Version: { Index: number }; Spec: object }>(
+          { method: 'GET', path: '/configs/record' },
+          signal,
+        );
+        const body = { ...Spec, Labels: { revision: String(++revision), record: 'x'.repeat(bytes) } };
+        await engine.call(
+          { method: 'POST', path: `/configs/${ID}/update`, query: { version: Version.Index }, body },
+          signal,
+        );
+      }
+    },
+    /** Prints the memory in MB. Reading the live heap collects garbage, so the resident size is read first. */
+    async measure(when: string) {
+      const [resident, peak] = [await residentMegabytes(server), await residentMegabytes(server, 'VmHWM')];
+      const [profile] = await once(get({ socketPath, path: '/debug/pprof/heap?gc=1&debug=1' }), 'response');
+      const heap = Math.round(Number(/# HeapAlloc = (\d+)/.exec(await text(profile))?.[1]) / 1e6);
+      console.log(`${server}, ${when}: ${resident} MB resident, at most ${peak} MB so far, live heap ${heap} MB`);
+      return { resident, peak, heap };
+    },
+  };
 }
 
 beforeAll(async () => {
   outer = await startEngine('raft-log');
-  await startNode('m1');
-  engine = createEngine({
-    clock: systemClock,
-    poolSize: 1,
-    limitMs: 60_000,
-    connect: async () => connect(join(sockets, 'm1.sock')),
-  });
-  await outer.inNode('m1', 'swarm', 'init');
-  await engine.call({ method: 'POST', path: '/configs/create', body: { Name: 'record', Data: 'eA==' } }, signal);
+  hosts = await startHosts(outer, ['aged', 'unmanaged', 'm1', 'm2', 'm3'], { image: NODE_IMAGES.newest, subnet: 1 });
 });
 afterAll(async () => {
-  engine?.close();
+  for (const tunnel of tunnels) tunnel.kill();
+  for (const workspace of workspaces) await workspace.remove();
+  await hosts?.remove();
   await outer?.down();
-  rmSync(sockets, { recursive: true, force: true });
 });
 
 describe('the Raft log', () => {
-  it("holds every write with Docker's defaults, and 500 after the command of the troubleshooting page", async () => {
-    expect((await observe()).raftLog).toEqual(DEFAULT_RAFT_LOG);
-    await writeRecord(1_000);
-    expect(await heapMegabytes()).toBeGreaterThan(150);
-    await outer.inNode('m1', 'swarm', 'update', '--snapshot-interval', '500');
-    await writeRecord(5);
-    await eventually('the log is compacted', 20_000, async () => (await heapMegabytes()) < 120);
+  type Manager = Awaited<ReturnType<typeof openManager>>;
+  let aged: { readonly manager: Manager; readonly residentAtStart: number; readonly loweredAt: number };
+  let workspace: Workspace;
+
+  it("holds every write with Docker's defaults, until a controller lowers the settings", async () => {
+    await hosts.docker('aged', 'swarm', 'init');
+    const manager = await openManager('aged');
+    const start = await manager.measure('at the start');
+    await manager.write(WRITES);
+    const { resident } = await manager.measure(`after ${WRITES} writes with Docker's defaults`);
+    expect(resident - start.resident).toBeGreaterThan(2 * MAX_GROWTH_MB);
+    const adopted = await newWorkspace();
+    const flags = ['-F', hosts.sshConfig, '--name', 'prod', '--yes-i-know', 'prod'];
+    const adoption = startSkep(adopted, ['adopt', hosts.addressOf('aged'), ...flags]);
+    expect(await adoption.ended, adoption.log()).toBe(0);
+    expect(await settingsOn('aged')).toBe(SETTINGS.docker);
+    // Docker's default address pool differs from skep's, and cannot be changed.
+    await reconcile(adopted, ['aged'], SETTINGS.oneManager, { addressPools: ['10.0.0.0/8'] });
+    aged = { manager, residentAtStart: start.resident, loweredAt: Date.now() };
   });
 
-  it("stays short with skep's values, without a restart", async () => {
-    expect(await boundLog(1)).toEqual({ snapshotInterval: 200, entriesForSlowFollowers: 20 });
-    await writeRecord(590);
-    expect(await heapMegabytes()).toBeLessThan(64);
+  it('stays short on a new swarm, also after a restart', async () => {
+    workspace = await newWorkspace();
+    await reconcile(workspace, ['m1'], SETTINGS.oneManager);
+    const manager = await openManager('m1');
+    const start = await manager.measure('at the start');
+    await manager.write(WRITES);
+    const { peak } = await manager.measure(`after ${WRITES} writes`);
+    expect.soft(peak - start.resident).toBeLessThan(MAX_GROWTH_MB);
+    await outer.docker('restart', 'm1');
+    await eventually('m1 is back', LIMIT_MS, () => hosts.docker('m1', 'config', 'rm', 'record'));
+    const restarted = await residentMegabytes('m1', 'VmHWM');
+    console.log(`m1, after a restart: at most ${restarted} MB resident`);
+    expect(restarted - start.resident).toBeLessThan(MAX_GROWTH_MB);
   });
 
-  it('lets further managers join, and one catch up that was off during a snapshot', async () => {
-    expect(await boundLog(3)).toEqual({ snapshotInterval: 500, entriesForSlowFollowers: 500 });
-    const token = await outer.inNode('m1', 'swarm', 'join-token', '-q', 'manager');
-    const address = await outer.inNode('m1', 'info', '-f', '{{.Swarm.NodeAddr}}');
-    for (const name of ['m2', 'm3']) {
-      await startNode(name);
-      await outer.inNode(name, 'swarm', 'join', '--token', token, address);
-    }
+  it('is extended for three managers, and one that was off during a snapshot catches up', async () => {
+    await reconcile(workspace, ['m1', 'm2', 'm3'], SETTINGS.severalManagers);
+    const manager = await openManager('m1');
+    /** A snapshot's name is its Raft term and index, in hexadecimal. */
+    const snapshotIndexOn = async (server: string): Promise<number> => {
+      const names = await hosts.on(server, 'ls', '/var/lib/docker/swarm/raft/snap-v3-encrypted');
+      return Math.max(0, ...(names.match(/\w+(?=\.snap$)/gm) ?? []).map((index) => Number.parseInt(index, 16)));
+    };
     await outer.docker('kill', 'm3');
-    await writeRecord(1_100, 10);
+    await manager.write(1);
+    const missed = Number(await hosts.docker('m1', 'config', 'inspect', '-f', '{{.Version.Index}}', 'record'));
+    await manager.write(1_100, 10);
+    // The leader retains only 500 entries before its snapshot, so m3 needs the whole state.
+    expect(await snapshotIndexOn('m1')).toBeGreaterThan(missed + 500);
+    const startedAt = Date.now();
     await outer.docker('start', 'm3');
-    await eventually('m3 is back', 60_000, () => outer.inNode('m3', 'node', 'ls'));
+    await eventually('m3 has the state', LIMIT_MS, async () => (await snapshotIndexOn('m3')) > missed + 500);
+    console.log(`m3 had the state ${Math.round((Date.now() - startedAt) / 1_000)} s after its start`);
     // Without m2, a write succeeds only if m3 has all earlier ones.
     await outer.docker('kill', 'm2');
-    await eventually('m1 and m3 commit a write', 60_000, () => writeRecord(1));
+    await eventually('m1 and m3 commit a write', LIMIT_MS, () => manager.write(1).then(() => true));
+  });
+
+  it('is compacted by the command of the troubleshooting page', async () => {
+    await hosts.docker('unmanaged', 'swarm', 'init');
+    const manager = await openManager('unmanaged');
+    await manager.write(1_000);
+    expect((await manager.measure('after 1000 writes')).heap).toBeGreaterThan(150);
+    await hosts.docker('unmanaged', 'swarm', 'update', '--snapshot-interval', '500');
+    await manager.write(5);
+    await eventually(
+      'the log is compacted',
+      20_000,
+      async () => (await manager.measure('after the command')).heap < 120,
+    );
+  });
+
+  it('returns the memory of the aged swarm within ten minutes', { timeout: 2 * RECOVERY_MS }, async () => {
+    await sleep(Math.max(0, aged.loweredAt + RECOVERY_MS - Date.now()));
+    const minutes = ((Date.now() - aged.loweredAt) / 60_000).toFixed(1);
+    const { resident } = await aged.manager.measure(`${minutes} minutes after the settings changed`);
+    expect(resident - aged.residentAtStart).toBeLessThan(MAX_GROWTH_MB);
   });
 });
