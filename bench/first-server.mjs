@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runnerImport } from 'vite';
 import { machine } from './place.mjs';
+import { printIdleUsage } from './server-usage.mjs';
 
 const root = new URL('..', import.meta.url).pathname;
 const { startNewcomerSite } = (await runnerImport(join(root, 'test/support/hosts/newcomer.ts'))).module;
@@ -14,9 +15,6 @@ const { startNewcomerSite } = (await runnerImport(join(root, 'test/support/hosts
 const minutes = Number(process.argv[2] ?? 10);
 /** The controller watches a new deployment for a while. */
 const SETTLE_MS = 60_000;
-const TICKS_PER_SECOND = 100;
-/** Arguments for pgrep. */
-const PROCESSES = { 'the controller and its ssh clients': '-u skep-controller', 'the whole server': '.' };
 const COMPOSE = `name: shop
 services:
   web:
@@ -41,7 +39,10 @@ try {
     `${separate} skep deploy`,
   ]);
   await measure('skep init', 's1', [`skep init ${first}`, 'skep deploy']);
-  if (minutes > 0) await measureIdle();
+  if (minutes > 0) {
+    await sleep(SETTLE_MS);
+    await printIdleUsage((script) => hosts.on('s1', 'sh', '-c', script), minutes);
+  }
 } finally {
   await site.down();
 }
@@ -56,30 +57,4 @@ async function measure(title, server, commands) {
   };
   const [seconds] = await Promise.all([respond(), site.type(commands.at(-1))]);
   console.log(`${title}: ${commands.length} commands, ${seconds.toFixed(1)} s to the first response`);
-}
-
-async function measureIdle() {
-  await sleep(SETTLE_MS);
-  const sample = () => Promise.all(Object.values(PROCESSES).map(usage));
-  const [before, startedAt] = [await sample(), performance.now()];
-  await sleep(minutes * 60_000);
-  const [after, seconds] = [await sample(), (performance.now() - startedAt) / 1_000];
-  for (const [i, title] of Object.keys(PROCESSES).entries()) {
-    const percent = (100 * (after[i].ticks - before[i].ticks)) / TICKS_PER_SECOND / seconds;
-    console.log(
-      `${title}, idle for ${minutes} min: ${percent.toFixed(2)}% of a core, ${after[i].megabytes} MB resident, ${after[i].proportional} MB PSS`,
-    );
-  }
-}
-
-/** Fields 14 to 17 of /proc/PID/stat are the CPU time of a process and its exited children, and 24 is its resident pages. */
-async function usage(selection) {
-  const script = `for pid in $(pgrep ${selection}); do sed "s/.*) //" /proc/$pid/stat; done; true`;
-  const rows = (await hosts.on('s1', 'sh', '-c', script)).split('\n').map((line) => line.split(' ').map(Number));
-  const sum = (...fields) => rows.flatMap((row) => fields.map((field) => row[field - 3])).reduce((a, b) => a + b, 0);
-  // The proportional set size counts a page once, however many processes share it.
-  const rollups = `for pid in $(pgrep ${selection}); do grep ^Pss: /proc/$pid/smaps_rollup; done; true`;
-  const kilobytes = (await hosts.on('s1', 'sh', '-c', rollups)).match(/\d+(?= kB)/g) ?? [];
-  const proportional = Math.round(kilobytes.reduce((total, each) => total + Number(each), 0) / 1_024);
-  return { ticks: sum(14, 15, 16, 17), megabytes: Math.round(sum(24) / 256), proportional };
 }

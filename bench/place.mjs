@@ -14,12 +14,12 @@ const script = `${root}/test/env/engine`;
 
 /**
  * Needs root. `through` may put a proxy between controller and engine: it gets the engine's socket and answers another one.
- * `images`: what the engine holds; see test/env/engine. `env`: more variables for the controller. `nodeFlags`: flags of its
- * Node.js. `logLevel`: with `debug`, `steps` can read the controller's log.
+ * `images`: what the engine holds; see test/env/engine. `env`: more variables for the controller.
+ * `logLevel`: with `debug`, `steps` can read the controller's log.
  */
 export async function openPlace(
   name,
-  { through = async (host) => host, images = image.split(':')[1], env = {}, nodeFlags = [], logLevel = 'warn' } = {},
+  { through = async (host) => host, images = image.split(':')[1], env = {}, logLevel = 'warn' } = {},
 ) {
   const up = execFileSync(script, ['up', name, '--images', images], { encoding: 'utf8' });
   const host = /DOCKER_HOST=(\S+)/.exec(up)[1];
@@ -30,7 +30,7 @@ export async function openPlace(
   const paths = ['--specs', specs, '--status', status, '--state', state];
   const more = ['--deletion-grace', '1s', '--max-deletions', '1000', '--log-level', logLevel];
   const log = join(base, 'log');
-  const controller = spawn(process.execPath, [...nodeFlags, program, 'run', ...paths, ...more], {
+  const controller = spawn(process.execPath, [program, 'run', ...paths, ...more], {
     cwd: root,
     env: { ...process.env, ...env, DOCKER_HOST: await through(host) },
     stdio: ['ignore', 'ignore', openSync(log, 'w')],
@@ -123,7 +123,7 @@ export function printTimeline(title, began, events) {
   console.log(`  ${title}: ${phases.join(', ')}`);
 }
 
-const at = (values, share) =>
+export const percentile = (values, share) =>
   [...values].sort((a, b) => a - b)[Math.min(values.length - 1, Math.ceil(share * values.length) - 1)];
 
 /** The host, on which the figures of benchmarks without an engine depend. */
@@ -144,7 +144,9 @@ export async function comparePairs(pairs, skep, script, { warmUps = 1, unit = 'm
     console.log(`pair ${i}: skep ${s.toFixed(0)} ${unit}, script ${b.toFixed(0)} ${unit}, ratio ${(s / b).toFixed(3)}`);
   }
   const line = (label, values, digits) =>
-    console.log(`${label}: median ${at(values, 0.5).toFixed(digits)}, p90 ${at(values, 0.9).toFixed(digits)}`);
+    console.log(
+      `${label}: median ${percentile(values, 0.5).toFixed(digits)}, p90 ${percentile(values, 0.9).toFixed(digits)}`,
+    );
   line(
     `skep ${unit}`,
     rows.map((r) => r.s),

@@ -17,7 +17,7 @@ export async function profiled(run) {
 }
 
 /** The largest costs and the share of the simulated worlds, CPU seconds of the main thread, divided by `runs`. */
-export function sumUp(profile, runs, title = 'a sweep') {
+export function sumUp(profile, runs) {
   const parents = new Map(profile.nodes.flatMap((node) => (node.children ?? []).map((child) => [child, node.id])));
   const nodes = new Map(profile.nodes.map((node) => [node.id, node]));
   const [costs, total] = [new Map(), { busy: 0, world: 0, gc: 0 }];
@@ -41,7 +41,7 @@ export function sumUp(profile, runs, title = 'a sweep') {
   const s = (ms) => `${(ms / 1_000).toFixed(2)} s`;
   const largest = [...costs].sort((a, b) => b[1] - a[1]).slice(0, 12);
   return [
-    `profile of ${title}: ${s(total.busy)}, of it ${total.world > 0 ? `${s(total.world)} in the simulated worlds, ` : ''}${s(total.gc)} collecting garbage`,
+    `profile of a sweep: ${s(total.busy)}, of it ${total.world > 0 ? `${s(total.world)} in the simulated worlds, ` : ''}${s(total.gc)} collecting garbage`,
     ...largest.map(([key, ms]) => `  ${s(ms)}  ${key}`),
   ].join('\n');
 }

@@ -58,8 +58,11 @@ export async function openSingleNode(name, options = {}) {
   }
 }
 
-/** Like `openSingleNode`, for a server that `skep init` has set up, and that runs the controller. */
-export async function openInstalledNode(name) {
+/**
+ * Like `openSingleNode`, for a server that `skep init` has set up, and that runs the controller.
+ * @param prepare gets the site and the server's name before `skep init`
+ */
+export async function openInstalledNode(name, prepare = async (_site, _server) => {}) {
   const { startManagersSite, MANAGERS_SERVICE_IMAGE } = (
     await runnerImport(join(root, 'test/support/hosts/managers.ts'))
   ).module;
@@ -69,6 +72,7 @@ export async function openInstalledNode(name) {
   const env = { ...process.env, DOCKER_HOST: engine.dockerHost };
   try {
     await hosts.docker('s1', 'tag', MANAGERS_SERVICE_IMAGE, SERVICE_IMAGE);
+    await prepare(site, 's1');
     const flags = [
       '-F',
       hosts.sshConfig,
@@ -88,6 +92,7 @@ export async function openInstalledNode(name) {
   return {
     env,
     image: 'skep-manager:28.5',
+    specs: join(laptop, 'clusters'),
     paths: ['--specs', join(laptop, 'clusters'), '--status', join(laptop, 'status'), '--state', join(laptop, '.skep')],
     docker: (...args) => execFileSync('docker', args, { env, encoding: 'utf8' }).trim(),
     close: site.down,

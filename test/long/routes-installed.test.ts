@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { get } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { afterAll, expect, it } from 'vitest';
+import { startAcmeLabFor } from '../support/hosts/acme-server.ts';
 import { MANAGERS_SERVICE_IMAGE, type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
-import { ownAddressFor, startAcmeLab } from '../support/real-cluster/acme-lab.ts';
-import { CADDY, slowService } from '../support/real-cluster/routed-cluster.ts';
+import { slowService } from '../support/real-cluster/routed-cluster.ts';
 
 /** A route on the provider `hosts`, with the controller installed on the only server. */
 
 let site: ManagersSite;
-let lab: Awaited<ReturnType<typeof startAcmeLab>>;
+let lab: Awaited<ReturnType<typeof startAcmeLabFor>>;
 afterAll(async () => {
   lab?.stop();
   await site?.down();
@@ -17,16 +17,11 @@ afterAll(async () => {
 
 it('orders a certificate and serves the site, without a warning about the laptop', async () => {
   site = await startManagersSite('routed', ['m1'], { managers: 1 });
-  const { engine, hosts } = site;
-  const server = hosts.addressOf('m1');
-  lab = await startAcmeLab([server], await ownAddressFor(server));
-  await Promise.all([lab.startPebble(90 * 24 * 3_600), lab.addRecord('shop.test')]);
-  await engine.docker('cp', lab.proxyTar, 'm1:/proxy.tar');
-  await hosts.docker('m1', 'import', '/proxy.tar', CADDY);
-  await engine.docker('cp', lab.controllerEnv.NODE_EXTRA_CA_CERTS, 'm1:/pebble.crt');
-  await hosts.on('m1', 'sh', '-c', 'mkdir -p /etc/ssl/certs && cat /pebble.crt >>/etc/ssl/certs/ca-certificates.crt');
+  const server = site.hosts.addressOf('m1');
+  lab = await startAcmeLabFor(site, 'm1');
+  await lab.addRecord('shop.test');
   await site.adopt();
-  const https = JSON.stringify({ image: CADDY, acme: lab.acme });
+  const https = JSON.stringify(lab.https);
   site.write('clusters/prod.yaml', `${site.read('clusters/prod.yaml')}  https: ${https}\n`);
   await site.install();
 

@@ -1,0 +1,56 @@
+// @ts-check
+// Shared by the benchmarks of an installed controller: the CPU time and the memory of a server's processes.
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const TICKS_PER_SECOND = 100;
+/** Arguments for pgrep. */
+export const PROCESSES = {
+  'the controller and its ssh clients': '-u skep-controller',
+  dockerd: '-x dockerd',
+  'the whole server': '.',
+};
+
+/** @typedef {(script: string) => Promise<string>} OnServer runs a shell script on the server, and returns its output */
+
+/** @param {OnServer} onServer */
+const readEach = (onServer, selection, file) =>
+  onServer(`cat $(pgrep ${selection} | sed 's|.*|/proc/&/${file}|') 2>/dev/null || true`);
+
+/**
+ * The CPU time so far. Fields 14 to 17 of /proc/PID/stat have that of a process and of its exited children.
+ * @param {OnServer} onServer
+ */
+export async function cpuSeconds(onServer, selection) {
+  const lines = (await readEach(onServer, selection, 'stat')).split('\n');
+  const ticks = lines.flatMap((line) => line.replace(/.*\) /, '').split(' ').slice(11, 15));
+  return ticks.reduce((sum, each) => sum + Number(each), 0) / TICKS_PER_SECOND;
+}
+
+/** The proportional set size (PSS) counts a page once, however many processes share it. */
+async function describeMemory(onServer, selection) {
+  const text = `${await readEach(onServer, selection, 'status')}\n${await readEach(onServer, selection, 'smaps_rollup')}`;
+  const megabytes = (field) =>
+    Math.round(
+      [...text.matchAll(new RegExp(`^${field}:\\s+(\\d+) kB`, 'gm'))].reduce((sum, [, kB]) => sum + Number(kB), 0) /
+        1_024,
+    );
+  return `${megabytes('VmRSS')} MB resident (peaks add up to ${megabytes('VmHWM')} MB), ${megabytes('Pss')} MB PSS`;
+}
+
+/**
+ * Prints the CPU share of each group of processes over this time, and its memory afterwards.
+ * @param {OnServer} onServer
+ */
+export async function printIdleUsage(onServer, minutes) {
+  const groups = Object.entries(PROCESSES);
+  const sample = () => Promise.all(groups.map(([, selection]) => cpuSeconds(onServer, selection)));
+  const [before, startedAt] = [await sample(), performance.now()];
+  await sleep(minutes * 60_000);
+  const [after, seconds] = [await sample(), (performance.now() - startedAt) / 1_000];
+  for (const [i, [title, selection]] of groups.entries()) {
+    const percent = ((100 * (after[i] - before[i])) / seconds).toFixed(2);
+    console.log(
+      `${title}, idle for ${minutes} min: ${percent}% of a core, ${await describeMemory(onServer, selection)}`,
+    );
+  }
+}
