@@ -8,7 +8,7 @@ import { image, root } from './place.mjs';
 import { SERVICE_IMAGE } from './single-node.mjs';
 
 /** The flags of a test node, and the capability with which BuildKit runs a step. */
-const BUILDER_FLAGS = [
+export const BUILDER_FLAGS = [
   ...['--cgroupns=host', '--volume=/var/lib/docker', '--tmpfs=/run', '--volume=/sys/fs/cgroup:/sys/fs/cgroup:rw'],
   ...['--cap-add=SYS_ADMIN', '--cap-add=NET_ADMIN', '--cap-add=SYS_PTRACE'],
   ...['--security-opt=seccomp=unconfined', '--security-opt=systempaths=unconfined'],

@@ -21,6 +21,7 @@ const NAMES = [
   'hosts',
   'idle',
   'idle-stacks',
+  'kamal',
   'large-image',
   'move',
   'plan',
