@@ -100,6 +100,16 @@ it.each([
   expect([calls().match(/^buildx bake /gm)?.length, output().includes('Sent ')]).toEqual([builds, builds === 2]);
 });
 
+it('checks for buildx in a later release only if the build fails', async () => {
+  const { deploy, put, calls, output } = await aProjectWithNodes();
+  await deploy('--yes', '--build');
+  await deploy('--yes');
+  expect(calls().match(/^buildx version/gm)).toHaveLength(1);
+  await put('bin', { docker: DOCKER.replace('case "$1 $2" in', '$& buildx*) exit 1 ;;') });
+  await deploy('--yes');
+  expect(output()).toContain('install docker-buildx-plugin');
+});
+
 it('leaves no line for each node on a terminal', async () => {
   const { deploy, harness, output } = await aProjectWithNodes();
   Object.assign(harness.context.stderr, { isTTY: true });

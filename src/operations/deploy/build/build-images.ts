@@ -128,15 +128,21 @@ async function runBuilds(
     await guessEnded;
   }
   const { nodes, archs } = await check()
-    .then(() => Promise.all([findNodes(draft, limit, context), assertBuildx(context)]))
+    .then(() => Promise.all([findNodes(draft, limit, context), guess === null && assertBuildx(context)]))
     .then(([found]) => ({ nodes: found, archs: keys.map((key) => archFor(key, found, draft)) }))
     .catch(async (error) => {
       await cancelGuess();
       throw error;
     });
-  const baked = await (guess && isDeepStrictEqual(archs, lastArchs)
-    ? guess
-    : cancelGuess().then(() => bakeFor(archs, draft, sections, context)));
+  const baking =
+    guess && isDeepStrictEqual(archs, lastArchs)
+      ? guess
+      : cancelGuess().then(() => bakeFor(archs, draft, sections, context));
+  const baked = await baking.catch(async (error) => {
+    // Starting buildx once more would compete with a short build for the CPU, so only a failure is worth it.
+    if (guess !== null) await assertBuildx(context);
+    throw error;
+  });
   const nodesOf = (arch: string) => nodes.filter((node) => node.arch === arch).slice(0, limit);
   return withHeartbeat(
     context,
