@@ -16,6 +16,8 @@ export interface Registration {
   readonly needsPush?: true;
   /** Why an old copy of the status is not enough: the command reports the status, or waits for it to change. */
   readonly needsCurrentStatus?: 'toReport' | 'toWait';
+  /** It calls the nodes' Docker right after it has read the status, so those connections are prepared meanwhile. */
+  readonly usesEngines?: true;
   /** Without a cluster's name, it covers all clusters. */
   readonly coversAllClusters?: true;
   /** It creates or deletes a cluster together with the controller's instance, and reads that controller's status itself. */

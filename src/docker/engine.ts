@@ -141,7 +141,7 @@ export function createEngine({ clock, connect, poolSize, limitMs = DEFAULT_TIMEO
 let loadedClient: typeof Docker | undefined;
 
 /** dockerode loads gRPC and an SSH library, which would delay every command that may never call an engine. */
-async function loadClient(): Promise<typeof Docker> {
+export async function loadClient(): Promise<typeof Docker> {
   loadedClient = (await import('dockerode')).default;
   return loadedClient;
 }

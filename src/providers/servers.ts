@@ -30,5 +30,7 @@ export interface Servers {
   attach(machine: string, session: Session, signal: AbortSignal): Promise<number | null>;
   /** Opens a TCP connection to a port on the server's loopback interface. */
   connect(machine: string, port: number, signal: AbortSignal): Promise<Duplex>;
+  /** Prepares the command's connection for requests to the server's Docker, in the background. Those requests report a failure. */
+  prepareEngine(machine: string): void;
   close(): Promise<void>;
 }

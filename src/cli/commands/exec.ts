@@ -15,6 +15,7 @@ interface Flags extends PathFlags {
 export const addExec: AddCommand = ({ register, context, action }) => {
   const command = register('exec', {
     runs: 'onStatusCopy',
+    usesEngines: true,
     ownArguments: 2,
     mayOmitCluster: (_, dashesAt) => dashesAt !== 2,
     service: { ifAmbiguous: 'refuse' },

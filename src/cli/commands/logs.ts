@@ -1,4 +1,5 @@
 import { badInput } from '../../base/exit.ts';
+import { isSimulated } from '../../model/provider-traits.ts';
 import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { OPTIONAL_CLUSTER } from '../registration.ts';
@@ -17,6 +18,7 @@ interface Flags extends PathFlags {
 export const addLogs: AddCommand = ({ register, context, action }) => {
   const command = register('logs', {
     runs: 'onStatusCopy',
+    usesEngines: true,
     mayOmitCluster: (args) => args.length === 1,
     service: { ifAmbiguous: 'useProjectName' },
   })
@@ -35,17 +37,22 @@ export const addLogs: AddCommand = ({ register, context, action }) => {
     .option('--until <time>', 'only lines before this timestamp or relative time');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, task: string, flags: Flags) => {
-      const [{ openProvider }, { showLogs }] = await Promise.all([
+      const [{ expectStatus, openNodes, openProvider }, { showLogs }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
         import('../tasks/show-logs.ts'),
       ]);
       const { node, since, until, tail, previous = false, follow = false } = flags;
       const options = dockerFlags(command, ['--node', '--previous', '--specs', '--status', '--state']);
-      const connection = await openProvider(name, pathsOf(flags, context), context, { allowSimulated: true });
+      const request = { task, node, previous, follow, since, until, tail, options };
+      const paths = pathsOf(flags, context);
+      if (!isSimulated((await expectStatus(name, paths)).status.provider)) {
+        const nodes = await openNodes(name, paths, context);
+        return showLogs(request, nodes, context).finally(() => nodes.provider.close());
+      }
+      const connection = await openProvider(name, paths, context, { allowSimulated: true });
       try {
         const { services } = connection.provider;
-        if (!services)
-          return await showLogs({ task, node, previous, follow, since, until, tail, options }, connection, context);
+        if (!services) return await showLogs(request, connection, context);
         const isPlain = node === undefined && !previous && (since ?? until) === undefined;
         if (!isPlain) throw badInput(`${name} is simulated: its logs support only --tail, --follow and --timestamps.`);
         const { showSimulatedLogs } = await import('../services/simulated-logs.ts');

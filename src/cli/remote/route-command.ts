@@ -44,7 +44,7 @@ export async function routeCommand<A extends readonly unknown[]>(
     return action(...(args as A));
   }
   const flags = command.opts<Flags>();
-  const { runs, editsFiles, needsPush, needsCurrentStatus, lifecycle } = registrationOf(command);
+  const { runs, editsFiles, needsPush, needsCurrentStatus, lifecycle, usesEngines } = registrationOf(command);
   if (context.env.SKEP_INSTALLED) {
     if (!editsFiles) return run();
     const cluster = command.registeredArguments[0]?.name() === 'name' ? command.processedArgs[0] : undefined;
@@ -96,7 +96,7 @@ export async function routeCommand<A extends readonly unknown[]>(
   if (isLocal || isOnOneInstance) {
     const { withStatusMirror } = await import('./status-mirror.ts');
     return withStatusMirror(
-      { clusters, hasOthers, needsCurrent: isCurrent },
+      { clusters, hasOthers, needsCurrent: isCurrent, usesEngines },
       paths,
       context,
       async (directory, mirror) => {

@@ -22,6 +22,8 @@ export interface MirrorOptions {
   readonly hasOthers: boolean;
   /** If set, an unreachable cluster fails the command. Otherwise its last known status is used. */
   readonly needsCurrent: boolean;
+  /** See `Registration`. */
+  readonly usesEngines?: boolean | undefined;
 }
 
 type Use = (directory: string, mirror?: StatusMirror) => Promise<number>;
@@ -36,7 +38,8 @@ const isClusterFile = (file: string): boolean => !file.startsWith('_') && file !
  * Each cluster's status is also written to the real status directory, for pipelines.
  */
 export function withStatusMirror({ clusters, ...options }: MirrorOptions, paths: Paths, context: CliContext, use: Use) {
-  const open = (signal: AbortSignal) => Promise.all(clusters.map((each) => statusSourceOf(each, context, signal)));
+  const open = (signal: AbortSignal) =>
+    Promise.all(clusters.map((each) => statusSourceOf(each, context, signal, options.usesEngines)));
   return mirror(open, options, paths, context, use);
 }
 

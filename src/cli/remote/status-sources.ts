@@ -1,7 +1,7 @@
 import { describeError } from '../../base/events.ts';
 import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
-import { describeAbsence, findCopies, type ManagerCopy } from '../../install/managers/find-copies.ts';
+import { describeAbsence, findCopies, type ManagerCopy, serversToAsk } from '../../install/managers/find-copies.ts';
 import { controllerStack, runsOnInstance, tableOf } from '../../model/aws-controller.ts';
 import { withName } from '../../model/commands.ts';
 import { isoTime } from '../../model/iso-time.ts';
@@ -32,11 +32,15 @@ export interface StatusSource {
   close(): Promise<void>;
 }
 
-/** Reads from the copies on the cluster's managers, or from the table if the controller has its own instance. */
+/**
+ * Reads from the copies on the cluster's managers, or from the table if the controller has its own instance.
+ * @param usesEngines see `Registration`
+ */
 export async function statusSourceOf(
   { name, document }: InstalledCluster,
   context: CliContext,
   signal: AbortSignal,
+  usesEngines = false,
 ): Promise<StatusSource> {
   if (runsOnInstance(document.spec)) {
     const { table, region } = tableOf(document.spec);
@@ -68,6 +72,7 @@ export async function statusSourceOf(
   }
   const servers = await context.servers(document);
   const managers = { cluster: name, machines: document.spec.spec.hosts?.machines ?? [], signal, servers };
+  if (usesEngines) for (const machine of serversToAsk(managers)) servers.prepareEngine(machine);
   let wasReached = false;
   return {
     cluster: name,

@@ -91,6 +91,12 @@ async function addUnlistedLeader(managers: Managers, standby: string, leader: st
   managers.servers.add({ name: leader, ssh: route.ssh, hostKey });
 }
 
+/** The servers that `findCopies` logs in to first. */
+export function serversToAsk({ machines }: Managers): readonly string[] {
+  const inPool = machines.filter(({ pool }) => pool === MANAGERS);
+  return (inPool.length > 0 ? inPool : machines).map(({ name }) => name);
+}
+
 /** Asks the managers at once. Unless `all` is set, returns as soon as the leader responds, so a dead server costs no time. */
 export async function findCopies(
   managers: Managers,
@@ -123,8 +129,7 @@ export async function findCopies(
       else if (!found.signal.aborted) throw error;
     }
   }
-  const inPool = managers.machines.filter(({ pool }) => pool === MANAGERS);
-  await Promise.all((inPool.length > 0 ? inPool : managers.machines).map(({ name }) => ask(name)));
+  await Promise.all(serversToAsk(managers).map(ask));
 
   const rank = ({ report }: ManagerCopy): number => ROLE_ORDER.indexOf(report?.role);
   const termOf = ({ report }: ManagerCopy): number => report?.term ?? 0;

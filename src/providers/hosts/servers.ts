@@ -4,6 +4,7 @@ import { text } from 'node:stream/consumers';
 import type { Clock } from '../../base/clock.ts';
 import { createGate } from '../../base/gate.ts';
 import { withTimeout } from '../../base/limit.ts';
+import { loadClient } from '../../docker/engine.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import { createLogins, type Masters } from '../remote/ssh/log-in.ts';
 import { createLoginCache } from '../remote/ssh/login-cache.ts';
@@ -18,6 +19,8 @@ import type { ServerEntry, Servers } from '../servers.ts';
 const MAX_CONCURRENT_LOGINS = 10;
 /** ssh exits with this code for its own errors. */
 const SSH_ERROR = 255;
+/** Enough to start ssh, which then logs in while this process is blocked by loading the Docker client. */
+const HEAD_START_MS = 100;
 
 /** Runs a script as root and leaves stdin to it. In base64, the script is one word for every login shell. */
 const asRoot = (script: string): string =>
@@ -46,11 +49,14 @@ export function createServers(
     return { name, ssh: machine.ssh, hostKey: machine.hostKey, options: ssh, mayUseClient: true };
   }
 
-  async function controlOf(name: string, signal: AbortSignal): Promise<string> {
+  async function tunnelOf(name: string): Promise<Tunnel> {
     const target = targetOf(name);
     const open = (): Promise<Tunnel> => gate(() => logins.open(target), closing.signal);
-    return (await unlessAborted(tunnels.find(name) ?? tunnels.set(name, open()), signal)).control;
+    return tunnels.find(name) ?? tunnels.set(name, open());
   }
+
+  const controlOf = async (name: string, signal: AbortSignal): Promise<string> =>
+    (await unlessAborted(tunnelOf(name), signal)).control;
 
   return {
     add(entry) {
@@ -76,6 +82,15 @@ export function createServers(
     },
     connect: async (machine, port, signal) =>
       portBySsh(await controlOf(machine, signal), { address: '127.0.0.1', port }),
+    prepareEngine(machine) {
+      tunnelOf(machine)
+        .then((tunnel) => tunnel.hasEngine && tunnel.connectAhead())
+        .catch(() => {});
+      clock
+        .sleep(HEAD_START_MS, closing.signal)
+        .then(loadClient)
+        .catch(() => {});
+    },
     async close() {
       closing.abort(new Error('closed'));
       await tunnels.close();

@@ -178,6 +178,7 @@ export async function createInstalledHarness(more = '') {
       return managers.exitCode;
     },
     connect: () => Promise.reject(new Error('unexpected connection')),
+    prepareEngine: () => {},
     close: async () => {},
   };
   const harness = await createCliHarness({ servers: async () => servers });

@@ -156,6 +156,7 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
     },
     attach: async () => null,
     connect: () => Promise.reject(new Error('unexpected connection')),
+    prepareEngine() {},
     async close() {},
   });
   const keysAt = async (_: unknown, names: readonly string[]) =>

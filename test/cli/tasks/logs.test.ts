@@ -9,6 +9,13 @@ const PRINT = 'for task; do :; done; printf "one\\ntwo of $task"; echo warning >
 const exited = (name: string, created: number) => ({ name, state: 'exited', created }) as const;
 
 describe('skep logs', () => {
+  it('does not load the whole provider if a connector reaches the nodes', async () => {
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.a' }] });
+    const provider = () => Promise.reject(new Error('the provider was loaded'));
+    Object.assign(harness.context, { connector: harness.context.provider, provider });
+    expect(await harness.run('logs', 'demo', 'shop_web')).toBe(7);
+  });
+
   it('shows every replica in slot order, and prefixes each line with its task and node', async () => {
     const w1 = [{ name: 'shop_web.10.abcdefghijklmnopqrstuvwxy' }, { name: 'shop_web.1.a' }];
     const harness = await aCluster({ w1, w2: [exited('shop_web.2.b', 1)] }, ['w1']);

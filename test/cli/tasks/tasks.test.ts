@@ -147,6 +147,19 @@ describe('skep exec', () => {
     expect(harness.stderr.text()).toContain(message);
   });
 
+  it('opens the connection for that check before the client starts', async () => {
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+    let connections = 0;
+    function countAndSpawn(...args: Parameters<typeof spawn>) {
+      connections = harness.reached.length;
+      return spawn(...args);
+    }
+    Object.assign(harness.context, { spawn: countAndSpawn });
+    await harness.run('exec', 'demo', 'shop_web', 'sh');
+    // One finds the task, and the client takes two.
+    expect(connections).toBe(4);
+  });
+
   it('reports the interruption when Ctrl-C ends the client before the signal reaches skep', async () => {
     const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
     await harness.clientRuns(attachAndExit('running'));

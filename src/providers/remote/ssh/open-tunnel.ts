@@ -8,6 +8,7 @@ import { lastLine, tailOf } from '../../../base/tail.ts';
 import { NotReached } from '../../../docker/not-reached.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
 import type { PortRef } from '../../refs.ts';
+import { withConnectAhead } from './connect-ahead.ts';
 import type { Spawn } from './engine-by-ssh.ts';
 import { createEngineStreams } from './engine-streams.ts';
 import type { OpenLogin } from './login-cache.ts';
@@ -31,6 +32,8 @@ const GREETING_TIMEOUT_MS = 3_000;
 export interface Tunnel extends OpenLogin {
   /** Opens a stream to the host's engine. Rejects with a user-facing message. */
   connect(): Promise<Duplex>;
+  /** Opens the stream that the next `connect` returns. The first stream takes three round trips, and each later one takes one. */
+  connectAhead(): void;
   /** Opens a TCP connection from the host. If the host cannot connect, the stream fails. */
   connectTo(destination: PortRef): Promise<Duplex>;
   /** The ControlPath through which other ssh processes share this connection. */
@@ -135,16 +138,10 @@ export async function openTunnel(
       return withTimeout(clock, limitMs, innerSignal, next);
     };
     const isListening = async (): Promise<boolean> => (await greet(signal)).engine === 'yes';
+    const canAccessSocket = engine === 'yes' || engine === 'off';
+    const streams = { canAccessSocket, socket, control, isListening, clock, signal, run };
     return {
-      connect: createEngineStreams({
-        canAccessSocket: engine === 'yes' || engine === 'off',
-        socket,
-        control,
-        isListening,
-        clock,
-        signal,
-        run,
-      }),
+      ...withConnectAhead(createEngineStreams(streams), ended),
       connectTo: createPortStreams({ socket, control }, { clock, signal, run }),
       control,
       address: greeting.address,
