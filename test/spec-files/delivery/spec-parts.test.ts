@@ -28,6 +28,13 @@ describe('the parts of a spec', () => {
     },
   );
 
+  it("are merged in the controller's order, unless an entry has to follow a later or a new one", () => {
+    const local = specWith([entry('data'), entry('cache'), entry('shop', '[a.yaml]\n      after: [data, cache]')]);
+    const remote = specWith([entry('wiki'), entry('shop'), entry('blog'), entry('cache')]);
+    const { spec } = mergeParts(local, remote, ['stacks.wiki', 'stacks.blog']).document;
+    expect(spec?.spec.stacks?.map(({ name }) => name)).toEqual(['wiki', 'data', 'cache', 'shop', 'blog']);
+  });
+
   it('are compared and merged with their aliases resolved', () => {
     const local = specWith([entry('shop', '&files [a.yaml]'), entry('blog', '*files')]);
     const remote = specWith([entry('blog'), entry('shop', '[b.yaml]')]);

@@ -90,7 +90,20 @@ function documentWith(local: LocatedSpec, values: Parts, order: Parts): unknown 
   const root = documentValueIn(local.file.text, local.document.name ?? '') as { readonly spec: object };
   const parts = new Map([...partsOf(local), ...values]);
   for (const [part, value] of values) if (value === undefined) parts.delete(part);
-  const stacks = namesIn(order, parts).flatMap((part) => (stackOf(part) === null ? [] : (parts.get(part) ?? [])));
+  const stacks = entriesInOrder(parts, order);
   const { metadata, ...settings } = Object.fromEntries([...parts].filter(([part]) => stackOf(part) === null));
   return { ...root, metadata, spec: { ...settings, ...((stacks.length > 0 || 'stacks' in root.spec) && { stacks }) } };
+}
+
+/** The entries among `parts`, ordered like those of `order`, except that each follows the stacks in its `after`. */
+function entriesInOrder(parts: Parts, order: Parts): readonly unknown[] {
+  const placed = new Set<string>();
+  function place(part: string): readonly unknown[] {
+    const entry = parts.get(part);
+    if (stackOf(part) === null || entry === undefined || placed.has(part)) return [];
+    placed.add(part);
+    const after = isMapping(entry) && Array.isArray(entry.after) ? entry.after : [];
+    return [...after.flatMap((stack) => place(entryPart(stack))), entry];
+  }
+  return namesIn(order, parts).flatMap(place);
 }
