@@ -18,14 +18,19 @@ import type { RebuildInputs } from './rebuild-inputs.ts';
 export function checkRebuild(
   { metadata, spec }: ClusterSpec,
   allServices: readonly ServiceView[],
-  status: Pick<ClusterStatus, 'backups'> | null,
+  status: Pick<ClusterStatus, 'backups' | 'stacks'> | null,
   { external, untracked, unread, uncommitted = [] }: RebuildInputs,
 ): readonly SwarmFinding[] {
   // skep's own services, such as the twin of a restore, are temporary.
   const services = allServices.filter(({ labels }) => labels[LABEL.kind] === undefined);
   if (services.length === 0 && !spec.stacks) return [];
   const namesOf = (predicate: (service: ServiceView) => boolean) => services.filter(predicate).map(({ name }) => name);
-  const stacks = new Set<string | undefined>(spec.stacks?.map(({ name }) => name));
+  const own = spec.stacks?.map(({ name }) => name) ?? [];
+  // An installed controller also has the entries of other repositories.
+  const others = (status?.stacks ?? []).flatMap(({ name, hash }) =>
+    spec.controller && hash !== null && !own.includes(name) ? name : [],
+  );
+  const stacks = new Set<string | undefined>([...own, ...others]);
   const backups = status?.backups ?? [];
   const backedUp = backups
     .filter(({ lastGoodAt, snapshot }) => lastGoodAt !== null || snapshot)
@@ -82,6 +87,7 @@ export function checkRebuild(
       'add their compose files to spec.stacks: docs/guides/stacks.md',
     ),
     ...(untracked === null ? [unknownFinding('the cluster spec is not in a git repository that skep can read')] : []),
+    ...(others.length > 0 ? [unknownFinding(describeOtherStacks(others, metadata.name))] : []),
     ...unread.map(unknownFinding),
   ];
   if (findings.length > 0 || !spec.backups) return findings;
@@ -89,6 +95,9 @@ export function checkRebuild(
   const except = excluded.length > 0 ? `, except the data of ${nameList(excluded)} (skep.backup: none)` : '';
   return [{ check: 'rebuild', level: 'ok', saw: `git and the backups cover all services${except}` }];
 }
+
+const describeOtherStacks = (stacks: readonly string[], cluster: string): string =>
+  `this spec has no entry for ${stacks.join(', ')}. Run ${SKEP.doctor(cluster)} in each repository of the cluster`;
 
 function missingFinding(category: string, names: readonly string[], remediation: string): readonly SwarmFinding[] {
   if (names.length === 0) return [];
