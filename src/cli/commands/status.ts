@@ -55,8 +55,7 @@ async function warnOfUnsentEdits(fleet: Fleet, paths: Paths, context: CliContext
     import('../remote/unsent-edits.ts'),
     import('../../report/printable.ts'),
   ]);
-  for (const line of await describeUnsentEdits(installed, fleet, paths, context.cwd))
-    printStderr(context, printable(line));
+  for (const line of await describeUnsentEdits(installed, fleet, paths, context)) printStderr(context, printable(line));
 }
 
 /** Narrows the fleet to one cluster. Throws if that cluster has no status. */

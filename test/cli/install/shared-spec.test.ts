@@ -16,6 +16,16 @@ import { aRoute, createInstalledHarness, MANAGERS, RUNS_ON, specOf } from '../su
 import { anInitSite } from '../support/init-site.ts';
 import { aController, aStatus, put } from '../support/status-builder.ts';
 
+const HEALTHY = {
+  state: 'Healthy',
+  because: '',
+  running: 1,
+  declared: 1,
+  hash: 'files',
+  commit: null,
+  since: '2027-01-01T00:00:00Z',
+} as const;
+
 async function twoRepositories(settings = '') {
   const harness = await createInstalledHarness();
   const { run, dir, managers, output, context } = harness;
@@ -42,6 +52,7 @@ async function twoRepositories(settings = '') {
     managers.status = aStatus('prod', {
       specHash,
       observedSpecHash: specHash,
+      stacks: current?.spec.stacks?.map(({ name }) => ({ name, ...HEALTHY })),
       ...(settings && { backups: [aBackup('shop_db')] }),
     });
   }
@@ -78,6 +89,16 @@ it("a repository with only its own entry waits for the merged spec, and is asked
   expect([await run('push', '--force', '--specs', 'shop'), spec()]).toEqual([1, merged]);
   Object.assign(context, { isStdinTTY: false });
   expect([await run('push', '--force', '--specs', 'shop'), spec()?.spec.stacks?.length]).toEqual([0, 1]);
+});
+
+it('skep status names an unsent edit in a new clone, but not the entries of other repositories', async () => {
+  const { run, dir, output, context } = await twoRepositories();
+  Object.assign(context.env, { SKEP_SPECS: 'shop' });
+  const status = () => run('status');
+  expect([await status(), output()]).toEqual([0, expect.not.stringContaining('does not have this version')]);
+  const entry = '{name: shop, compose: [stacks/shop.yaml]}';
+  await put(dir, 'shop/prod.yaml', specOf('prod', `${RUNS_ON}  alerts: {delay: 7m}\n  stacks: [${entry}]\n`));
+  expect([await status(), output()]).toEqual([0, expect.stringContaining('does not have this version')]);
 });
 
 it('a first backup starts although another repository changes its entry during the wait', async () => {
@@ -146,7 +167,8 @@ it('skep init --replace reports why the new node is missing, once the controller
   site.world.status = { nodes: [] };
   const waiting = site.type('init s4 --replace s2 --timeout 1s', 'yes');
   await expect.poll(() => site.world.changes.join()).toContain('authorize on s4,push');
-  await site.clock.step(30_000);
+  // On a busy machine, the wait starts only after the first step.
+  await expect.poll(() => site.clock.step(30_000).then(site.output)).toContain('is not complete');
   expect([await waiting, site.output()]).toEqual([1, expect.stringContaining('is not complete')]);
   expect(site.output()).not.toContain('has not seen');
 });
