@@ -127,6 +127,7 @@ async function currentTargetFor(
     for: flags.for,
     specHash,
     ...(checkedOut && { checkedOut }),
+    ...(expected && { keptStacks: expected.keptStacks }),
     ...(spec?.spec.controller && { needsController: true as const }),
   };
   const hasStacks = flags.for === 'StacksReady' || flags.for === 'Deployed';

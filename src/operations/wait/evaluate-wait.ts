@@ -51,6 +51,8 @@ export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
   readonly release?: { readonly digest: string; readonly at: number };
   /** The commit that is checked out in the specs directory. */
   readonly checkedOut?: string;
+  /** The stacks whose entries come from another repository, or from a later commit. */
+  readonly keptStacks?: readonly string[];
 }
 
 /** `stack`: the reason is the diagnosis in that stack's status. */
@@ -258,10 +260,10 @@ function evaluateDeleted(file: StatusFile | null): WaitResult {
 
 /** One sentence for each released stack that runs another commit than the one that is checked out here. */
 export function otherReleasesOf(file: StatusFile | null, target: WaitTarget): readonly string[] {
-  const { checkedOut, only } = target;
+  const { checkedOut, only, keptStacks = [] } = target;
   if (!file || !checkedOut || only || !['StacksReady', 'Deployed'].includes(target.for)) return [];
   return (file.status.stacks ?? []).flatMap(({ name, release }) =>
-    release?.commit && release.commit !== checkedOut
+    release?.commit && release.commit !== checkedOut && !keptStacks.includes(name)
       ? `${name} runs ${describeSourceCommit({ ...release, commit: release.commit })}, not the checked-out ${checkedOut.slice(0, 8)}. Only ${SKEP.deploy(file.metadata.name)} releases a commit.`
       : [],
   );
