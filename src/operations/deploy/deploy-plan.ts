@@ -57,7 +57,9 @@ export interface DeployDraft {
   readonly located: LocatedSpec;
   /** The specs of all other clusters. */
   readonly others: readonly LocatedSpec[];
-  /** The cluster's spec before this run. */
+  /** For a copied stack: see `keptPartsOf`. */
+  readonly keptParts: readonly string[];
+  /** The cluster's spec before this run: `located`, with the kept parts. */
   readonly current: ClusterSpec;
   /** Null if no controller has reported on the cluster. */
   readonly status: StatusFile | null;
@@ -110,6 +112,7 @@ export interface GitPlan {
 export interface DeployPlan extends DeployDraft {
   /** The spec file afterwards. */
   readonly text: string;
+  /** That spec, with the kept parts. */
   readonly spec: ClusterSpec;
   /** The stack's whole entry in `spec`, with the fields that only its release has. */
   readonly stack: StackDeclaration;

@@ -22,6 +22,7 @@ import { projectNameOf } from './choose-name.ts';
 import { planData } from './data-directories.ts';
 import type { DeployDraft, DeployRequest } from './deploy-plan.ts';
 import { findProject } from './find-project.ts';
+import { keptPartsOf, specWithKeptParts } from './kept-parts.ts';
 import { chooseFiles, type LocatedProject, pathsFrom, placeProject } from './locate-project.ts';
 import { findOfferedProject } from './offer-production.ts';
 import { ABSENT_OPERATOR, type Operator } from './operator.ts';
@@ -135,12 +136,14 @@ export async function draftDeployment(
   const spec = earlyChoice ?? (isEligible && loaded.builds.targets.length > 0 ? await choose() : null);
   if (!spec) assertNoVariables(request, project, located, controller);
   const { declaration, ...parts } = loaded;
+  const keptParts = spec ? [] : await keptPartsOf(local, name, controller, paths, caller);
   const base = {
     request,
     paths,
     located: spec?.base ?? local,
     others,
-    current: specOf(spec?.base ?? local),
+    keptParts,
+    current: specWithKeptParts({ located: local, controller, keptParts }) ?? specOf(spec?.base ?? local),
     status: await readStatus(paths.status, cluster),
     olderController: await explainOlderController('0.9', cluster, paths.status),
     controller,

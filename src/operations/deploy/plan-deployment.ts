@@ -12,6 +12,7 @@ import { checkSpec } from '../../spec-files/save-spec.ts';
 import { checkoutWarnings } from './build/incomplete-checkout.ts';
 import { checkPlan } from './check-plan.ts';
 import type { DeployDraft, DeployPlan, EntryFields, GitPlan } from './deploy-plan.ts';
+import { specWithKeptParts } from './kept-parts.ts';
 import { checkLineEndings } from './line-endings.ts';
 import { isFromSource, pathsFrom, relativePath, sourcePathOf } from './locate-project.ts';
 import { withOpenPorts } from './open-ports.ts';
@@ -130,11 +131,12 @@ async function render(draft: DeployDraft, stack: StackDeclaration, { signal }: C
   throw badInput(`${errors.join('\n')}\nNothing was written.${advice}`);
 }
 
-function parse({ request, located, project, release }: DeployDraft, entry: EntryFields, text: string) {
+function parse(draft: DeployDraft, entry: EntryFields, text: string) {
+  const { request, located, project, release } = draft;
   const spec = checkSpec(located.file.shown, text, request.cluster);
   const stack = spec.spec.stacks?.find(({ name }) => name === project.name);
   if (!stack) throw new Error(`the entry of stack ${project.name} was not written`);
-  if (!release) return { text, spec, stack };
+  if (!release) return { text, spec: specWithKeptParts(draft, text) ?? spec, stack };
   const { env } = pathsFrom(dirname(located.file.path), project);
   return { text, spec, stack: withResultsOf({ ...stack, env }, { ...project.existing, ...entry }) };
 }

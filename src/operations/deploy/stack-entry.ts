@@ -55,7 +55,8 @@ export function entryOf({
 /** The text of the spec file with this entry. Leaves the entry's other fields, and all other entries, as they are. */
 export function specTextWith({ request, located, current, release }: DeployDraft, fields: EntryFields): string {
   const entry = release ? withoutResults(fields) : fields;
-  const stacks = current.spec.stacks ?? [];
+  const written = located.document.spec ?? current;
+  const stacks = written.spec.stacks ?? [];
   const index = stacks.findIndex(({ name }) => name === entry.name);
   const before: Readonly<Record<string, unknown>> | undefined = stacks[index];
   const changes = Object.entries(entry).flatMap(([field, value]) =>
@@ -64,5 +65,5 @@ export function specTextWith({ request, located, current, release }: DeployDraft
   const text = before
     ? changeText(located.file.text, request.cluster, changes).text
     : appendTo(located.file.text, request.cluster, 'spec.stacks', [entry]);
-  return withAcmeAccount(text, current, entry.routes ?? [], request.acmeEmail);
+  return withAcmeAccount(text, written, entry.routes ?? [], request.acmeEmail);
 }

@@ -3,6 +3,7 @@ import { specHashOf } from '../../model/desired.ts';
 import { filesHashOf } from '../../model/stack.ts';
 import { checkedOutCommit } from '../../spec-files/delivery/local-version.ts';
 import { sentSpecHashOf } from '../../spec-files/delivery/parts/last-merge.ts';
+import { withText } from '../../spec-files/delivery/parts/spec-parts.ts';
 import type { WaitTarget } from '../wait/evaluate-wait.ts';
 import type { DeployPlan } from './deploy-plan.ts';
 
@@ -12,6 +13,7 @@ export async function waitTargetOf({
   paths,
   release,
   located,
+  text,
   spec,
   current,
   status,
@@ -33,7 +35,7 @@ export async function waitTargetOf({
   return {
     for: 'Deployed',
     // The push of a copied stack may have merged its spec.
-    specHash: release ? specHashOf(spec) : await sentSpecHashOf(spec, paths),
+    specHash: release ? specHashOf(spec) : await sentSpecHashOf(withText(located, text).document.spec ?? spec, paths),
     needsController: true,
     ...(checkedOut && { checkedOut }),
     stacks: { [stack.name]: filesHashOf(rendered.desired) },
