@@ -84,6 +84,16 @@ describe('repositories that share a cluster', () => {
     expect(controller.spec()?.spec.stacks?.map(({ routes = [] }) => routes.length)).toEqual([1, 0, 0, 0]);
   });
 
+  it("depend on another one's later stack through a copy of its entry", async () => {
+    const { controller, shop, wiki } = await threeProjects();
+    const [, entry = ''] = wiki.text().split('stacks:\n');
+    shop.write('demo.yaml', shop.text().replace('    - name: shop\n', `${entry}$&      after: [wiki]\n`));
+    shop.commit();
+    expect([await shop.release(), await shop.isAwaited(), await wiki.push()]).toEqual([SILENT, true, SILENT]);
+    expect(Object.keys(controller.versions()).join(' ')).toBe('metadata engine wiki shop staging blog');
+    expect([controller.file(WIKI_FILE), await wiki.isAwaited()]).toEqual([wikiWith(0), true]);
+  });
+
   it('do not lose a released stack to a fork that deletes its entry', async () => {
     const { controller } = await threeProjects();
     const fork = controller.clone('shop');
@@ -194,6 +204,15 @@ describe('a staging branch', () => {
 });
 
 describe('a single project', () => {
+  it('does not call a missing part an earlier version', async () => {
+    const controller = aSharedController();
+    const shop = controller.repository('shop', { shop: 1 });
+    const behind = controller.clone('shop');
+    shop.commit({ engine: 2 });
+    await shop.push();
+    expect(await behind.release()).toEqual(note(/keeps its engine .*demo.yaml predates that\./));
+  });
+
   it('sends its file byte for byte, and refuses the push of a clone that is behind', async () => {
     const controller = aSharedController();
     const shop = controller.repository('shop', { shop: 1 });

@@ -7,7 +7,7 @@ import type { LocatedSpec } from '../../spec-files.ts';
 import { saveControllerSpec } from '../controller-spec.ts';
 import { entryIn } from '../releases.ts';
 import { type Decision, partsWith, type SpecMerge } from './merge-spec.ts';
-import { editParts, mergeParts, pickParts, removedStacks } from './spec-parts.ts';
+import { editParts, mergeParts, partsOf, pickParts, removedStacks } from './spec-parts.ts';
 
 /** What a push and a release say about the parts that they do not send. */
 
@@ -21,11 +21,12 @@ export function describeKeptParts(merge: SpecMerge, takeCommand: string | null =
   const { local, decisions, isIncomplete } = merge;
   const { shown } = local.file;
   const outdated = outdatedPartsOf(merge);
+  const reason = outdated.some(({ part }) => partsOf(local).has(part)) ? 'has an earlier version' : 'predates that';
   const trimmed = decisions.filter(({ verdict }) => verdict === 'trimmed');
   const skipped = decisions.filter(({ outcome }) => outcome === 'skip');
   return [
     outdated.length > 0 &&
-      `The controller keeps its ${withSenders(outdated)}, because ${shown} has an earlier version.${takeCommand ? ` Pull, or run: ${takeCommand}` : ''}`,
+      `The controller keeps its ${withSenders(outdated)}, because ${shown} ${reason}.${takeCommand ? ` Pull, or run: ${takeCommand}` : ''}`,
     outdated.length > 0 &&
       isIncomplete &&
       'Warning: this clone is shallow, and git could not fetch more history, so a revert looks like an earlier version. Check out the whole history (on GitHub, with fetch-depth: 0).',
