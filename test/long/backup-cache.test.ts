@@ -21,7 +21,9 @@ const cachedFiles = () => inCache('find . -type f -path "./*/*/*/*"');
 async function requestsOf(action: DataAction): Promise<readonly string[]> {
   await inStore(': >/tmp/requests');
   succeeded(await harness.work('wiki', action, { to }));
-  return (await inStore('cat /tmp/requests')).match(/(GET|HEAD|POST|DELETE) \/\S*/g) ?? [];
+  const requests = (await inStore('cat /tmp/requests')).match(/(GET|HEAD|POST|DELETE) \/\S*/g) ?? [];
+  console.log(`${JSON.stringify(action)}: ${requests.length} requests`);
+  return requests;
 }
 
 beforeAll(async () => {
