@@ -14,7 +14,7 @@ it("does not call the services of another repository's stack undeclared", () => 
     since: '2027-01-01T00:00:00Z',
   } as const;
   const stacks = [
-    { ...running, name: 'blog', hash: 'files' },
+    { ...running, name: 'blog', hash: 'files', release: { releasedBy: 'bea' } },
     { ...running, name: 'removed', hash: null },
   ];
   const services = stacks.map(({ name }) =>
@@ -23,6 +23,7 @@ it("does not call the services of another repository's stack undeclared", () => 
   const spec = checkSpec('prod.yaml', specOf('prod', RUNS_ON), 'prod');
   const findings = checkRebuild(spec, services, { stacks }, { external: [], untracked: [], unread: [] });
   expect(findings.map(({ saw }) => saw)).toEqual([
+    expect.stringMatching(/of released stacks: blog$/),
     expect.stringMatching(/no stack in spec.stacks declares: removed_web$/),
     expect.stringContaining('no entry for blog.'),
   ]);

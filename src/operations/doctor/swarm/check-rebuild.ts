@@ -27,9 +27,10 @@ export function checkRebuild(
   const namesOf = (predicate: (service: ServiceView) => boolean) => services.filter(predicate).map(({ name }) => name);
   const own = spec.stacks?.map(({ name }) => name) ?? [];
   // An installed controller also has the entries of other repositories.
-  const others = (status?.stacks ?? []).flatMap(({ name, hash }) =>
-    spec.controller && hash !== null && !own.includes(name) ? name : [],
+  const otherStacks = (status?.stacks ?? []).filter(
+    ({ name, hash }) => spec.controller && hash !== null && !own.includes(name),
   );
+  const others = otherStacks.map(({ name }) => name);
   const stacks = new Set<string | undefined>([...own, ...others]);
   const backups = status?.backups ?? [];
   const backedUp = backups
@@ -65,7 +66,9 @@ export function checkRebuild(
     ),
     ...missingFinding(
       'the secrets, including external secrets and configs, of released stacks',
-      (spec.stacks ?? []).filter(isReleased).map(({ name }) => name),
+      [...(spec.stacks ?? []).filter(isReleased), ...otherStacks.filter(({ release }) => release)].map(
+        ({ name }) => name,
+      ),
       `releases are not backed up, so run ${SKEP.saveSecrets(metadata.name)} after each change, and store that copy and any external values in a password manager`,
     ),
     ...missingFinding('the uncommitted entries of stacks', uncommitted, 'commit the cluster spec'),
