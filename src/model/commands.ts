@@ -177,7 +177,8 @@ export const SKEP = {
   waitUntilReady: (cluster: string) => `skep wait ${cluster} --for=Ready`,
   waitForWatch: (cluster: string, stack: string, watch: string) =>
     `skep wait ${cluster} --stack=${stack} --well-for=${watch}`,
-  waitUntilDeployed: (cluster: string) => `skep wait ${cluster} --for=Deployed`,
+  waitUntilDeployed: (cluster: string, stack?: string) =>
+    `skep wait ${cluster} ${stack === undefined ? '--for=Deployed' : `--stack=${stack}`}`,
   removeStack: (stack: string) => `skep cloudformation down ${stack}`,
   /** @param resources resources that cannot be deleted */
   removeStackRetaining: (stack: string, resources: readonly string[]) =>

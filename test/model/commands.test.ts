@@ -62,7 +62,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   push: [SKEP.push('shop'), SKEP.push('shop', { force: true }), SKEP.push('shop', { notifyFile: 'FILE' })],
   uninstall: [SKEP.uninstall('shop')],
   waitForWatch: [SKEP.waitForWatch('prod', 'shop', '5m')],
-  waitUntilDeployed: [SKEP.waitUntilDeployed('shop')],
+  waitUntilDeployed: [SKEP.waitUntilDeployed('shop'), SKEP.waitUntilDeployed('prod', 'shop')],
   logs: [SKEP.logs('shop', 'shop_db'), SKEP.logs('shop', 'shop_db', 'w1')],
   move: [SKEP.move('shop', 'shop_db', 'w2')],
   pause: [SKEP.pause('shop')],

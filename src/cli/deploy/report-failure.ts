@@ -34,11 +34,10 @@ export async function reportFailure(
   const { cluster } = plan.request;
   const { name } = plan.stack;
   const { result, file, services, timeoutMs } = wait;
-  if (context.signal.aborted)
-    return printStderr(
-      context,
-      `Interrupted, but the release continues. To follow it: ${followAdviceOf(plan)}. To undo it: ${SKEP.rollback(cluster, name)}`,
-    );
+  if (context.signal.aborted) {
+    const undo = plan.running || plan.project.existing ? `. To undo it: ${SKEP.rollback(cluster, name)}` : '';
+    return printStderr(context, `Interrupted, but the release continues. To follow it: ${followAdviceOf(plan)}${undo}`);
+  }
   const { stacks = [], staleSince } = file?.status ?? {};
   const stack = stacks.find((other) => other.name === name && other.hash === plan.rendered.desired.hash);
   const diagnosis = result.stack === name ? stack : undefined;
@@ -114,8 +113,8 @@ async function readOutputs(
 
 /** `skep wait` waits for the local spec, which the controller never gets from a clone that has an older one. */
 function followAdviceOf(plan: DeployPlan): string {
-  const { release, request, spec } = plan;
+  const { release, request, spec, stack } = plan;
   const local = release && !editsLocalSpec(plan, release) ? release.spec.local.document.spec : spec;
   const isSame = local !== null && specHashOf(local) === specHashOf(spec);
-  return isSame ? SKEP.waitUntilDeployed(request.cluster) : SKEP.status(request.cluster);
+  return isSame ? SKEP.waitUntilDeployed(request.cluster, stack.name) : SKEP.status(request.cluster);
 }

@@ -145,6 +145,17 @@ describe('a copied stack in a second repository', () => {
   });
 });
 
+describe('an interrupted release', () => {
+  it('advises a wait for only its stack, and a rollback unless it is the first', async () => {
+    const { ana } = await aReleasedTeam();
+    await ana.commit('Change 1', { 'compose.yaml': composeWith(1) });
+    const later = await ana.deploy({ isInterrupted: true });
+    expect(later.output).toMatch(/To follow it: skep wait demo --stack=shop\. To undo it: /);
+    const first = await ana.deploy({ name: 'staging', isInterrupted: true });
+    expect(first.output).toMatch(/To follow it: skep wait demo --stack=staging$/m);
+  });
+});
+
 describe('a release that loses races against other stacks', () => {
   async function releaseAnother({ destination, sequence }: Team): Promise<void> {
     const { files, commit = null } = (await destination.read())?.pushed ?? {};
