@@ -45,8 +45,10 @@ const describeClosedPorts = ({ stack, previous }: DeployPlan): readonly string[]
 
 /** For the plan. */
 export function describeRouteChanges(plan: DeployPlan): readonly string[] {
-  const { request, spec, current, status } = plan;
-  const lines = routeDifferences(spec, current, observedServices(status)).map(({ sign, subject, change }) =>
+  const { request, spec, current, status, controller } = plan;
+  // `current` already has the routes that were edited in the local file.
+  const before = (controller.git ? null : controller.located?.document.spec) ?? current;
+  const lines = routeDifferences(spec, before, observedServices(status)).map(({ sign, subject, change }) =>
     sign === '~' && subject === `service ${PROXY_SERVICE}`
       ? `The proxy ${PROXY_SERVICE} restarts${change === PROXY_RESTART ? '' : ` (${change})`}. ${RESTART_EFFECT}`
       : `${sign} ${subject}: ${change}`,
