@@ -103,6 +103,8 @@ async function checkCommand(
   const after = controller.versions();
   const { output } = result;
   const context = JSON.stringify({ stack, isPush, mine, before, after, output });
+  const isFresh = (part: string): boolean =>
+    mine[part] !== undefined && files.findIndex((file) => file[part] === mine[part]) === files.length - 1;
 
   if (result.isRefused) {
     expect(controller.layer(), `a refusal changes nothing: ${context}`).toBe(layer);
@@ -115,11 +117,13 @@ async function checkCommand(
     takeOffer(result);
     checkout.commit();
     const taken = checkout.versions();
-    files.push(taken);
     for (const part of differences(mine, taken)) {
+      if (unsent.has(part) && isFresh(part))
+        expect(output, `the advice discards only a refused edit: ${context}`).toContain(nameOf(part));
       expect(taken[part], `the advice takes only the controller's parts: ${context}`).toBe(before[part]);
       unsent.delete(part);
     }
+    files.push(taken);
     expect((await run()).isRefused, `the advice works: ${context}`).toBe(false);
     for (const part of differences(before, controller.versions()))
       expect(controller.versions()[part], context).toBe(mine[part]);
@@ -139,10 +143,8 @@ async function checkCommand(
   }
   for (const part of unsent) {
     // A version that the controller had before counts as outdated, and a release is silent about what it never sends.
-    const isFresh =
-      mine[part] !== undefined && files.findIndex((file) => file[part] === mine[part]) === files.length - 1;
     if (after[part] === mine[part]) unsent.delete(part);
-    else if (isFresh || (isPush && mine[part] !== undefined))
+    else if (isFresh(part) || (isPush && mine[part] !== undefined))
       expect(output, `an edit arrives or is named: ${context}`).toContain(nameOf(part));
   }
   expect(
