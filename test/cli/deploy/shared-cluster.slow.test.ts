@@ -127,14 +127,15 @@ describe('a second repository with only the settings', () => {
 describe('a copied stack in a second repository', () => {
   it("is planned beside the first one's entry, and does not take its database for a renamed one", async () => {
     const db = 'db: {image: "postgres:17", volumes: ["pg:/var/lib/postgresql/data"]}\nvolumes: {pg: {}}\n';
-    const { ana, clone, reconcile } = await aReleasedTeam({ 'compose.yaml': composeWith(0, `  ${db}`) });
+    const settings = { 'clusters/demo.yaml': `${specOf('demo')}  deletionPolicy: Retain\n` };
+    const { ana, clone, reconcile } = await aReleasedTeam({ ...settings, 'compose.yaml': composeWith(0, `  ${db}`) });
     await ana.deploy({ routes: ['shop.test=web:8080'], acmeEmail: 'ana@shop.test' });
     await reconcile(10);
     const news = clone('news');
     news.git('remote', 'set-url', 'origin', 'file:///news');
     news.git('checkout', '--orphan', 'news');
     await news.commit('Start the news', {
-      'clusters/demo.yaml': specOf('demo'),
+      ...settings,
       'compose.yaml': `name: news\nservices:\n  web: {image: news}\n  ${db}`,
     });
     const taken = await news.deploy({ routes: ['shop.test=web:80'], acmeEmail: 'ana@shop.test' });
