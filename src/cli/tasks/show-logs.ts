@@ -2,13 +2,13 @@ import { CliError, EXIT } from '../../base/exit.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { findLogs, type LogsSelector, type ReplicaLogs } from '../../operations/containers/find-logs.ts';
 import type { OpenCluster } from '../../operations/containers/open-cluster.ts';
-import type { TaskContainer } from '../../operations/containers/task-containers.ts';
+import { serviceOf, type TaskContainer } from '../../operations/containers/task-containers.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { runDockerOnNode } from './docker-on-node.ts';
 import { createLogTail } from './log-tail.ts';
-import { describeMissingLogs } from './missing-logs.ts';
+import { describeLogGap, describeMissingLogs } from './missing-logs.ts';
 
 export interface LogsRequest extends Omit<LogsSelector, 'withHistory'> {
   readonly follow: boolean;
@@ -31,7 +31,10 @@ export async function showLogs(request: LogsRequest, connection: OpenCluster, co
     printStderr(context, printable(`The logs of ${request.task} may be incomplete: ${describeProblem(problem)}`));
   const isSearchComplete = withHistory && request.node === undefined && unreachable.length + unsearched.length === 0;
   const missing = isSearchComplete && describeMissingLogs(request.task, replicas, since, context.clock.now());
-  if (missing) printStderr(context, printable(missing));
+  // The time between two runs of a job is no gap.
+  const isJob = connection.file.status.services?.some(({ name, job }) => job && name === serviceOf(request));
+  const gap = isSearchComplete && !isJob && describeLogGap(request.task, replicas, request, context.clock.now());
+  for (const warning of [missing, gap]) if (warning) printStderr(context, printable(warning));
   const width = Math.max(
     ...replicas.flatMap(({ task, earlier }) => [task, ...earlier]).map((task) => labelOf(task).length),
   );

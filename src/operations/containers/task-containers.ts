@@ -21,6 +21,8 @@ export interface TaskSelector {
   readonly task: string;
   /** Only tasks on this node. */
   readonly node?: string | undefined;
+  /** Also read when each container exited, which takes one request for each. */
+  readonly withHistory?: boolean;
 }
 
 export interface TaskContainer {
@@ -31,6 +33,8 @@ export interface TaskContainer {
   readonly state: 'running' | 'exited' | 'other';
   /** Seconds since the epoch. */
   readonly created: number;
+  /** Seconds since the epoch. Only with `withHistory`, and if the container could be inspected. */
+  readonly exited?: number;
 }
 
 const STATES: Readonly<Record<string, TaskContainer['state']>> = {
@@ -67,12 +71,26 @@ export async function listContainers(
       { method: 'GET', path: '/containers/json', query },
       signal,
     );
-  const rows = await tryEngineCall(name, signal, list).finally(engine.close);
-  if (!rows.ok) return rows;
-  const containers = rows.value.map(({ Names: [first = ''], State, Created: created }) => {
-    return { machine, container: first.replace(/^\//, ''), state: STATES[State] ?? 'other', created };
-  });
-  return ok(containers.filter(({ container }) => `${container}.`.startsWith(`${selector.task}.`)));
+  async function withExitTime(task: TaskContainer): Promise<TaskContainer> {
+    if (!selector.withHistory || task.state !== 'exited') return task;
+    const request = { method: 'GET', path: `/containers/${task.container}/json` } as const;
+    const read = await tryEngineCall(name, signal, () =>
+      engine.call<{ State: { FinishedAt: string } }>(request, signal),
+    );
+    const exited = read.ok ? Date.parse(read.value.State.FinishedAt) / 1_000 : Number.NaN;
+    return exited >= task.created ? { ...task, exited } : task;
+  }
+  try {
+    const rows = await tryEngineCall(name, signal, list);
+    if (!rows.ok) return rows;
+    const containers = rows.value.map(({ Names: [first = ''], State, Created: created }) => {
+      return { machine, container: first.replace(/^\//, ''), state: STATES[State] ?? 'other', created };
+    });
+    const selected = containers.filter(({ container }) => `${container}.`.startsWith(`${selector.task}.`));
+    return ok(await Promise.all(selected.map(withExitTime)));
+  } finally {
+    engine.close();
+  }
 }
 
 /** The engine of one machine. The caller closes it. */

@@ -13,6 +13,8 @@ interface Task {
   /** Docker's word. Default: running. */
   readonly state?: 'exited' | 'created';
   readonly created?: number;
+  /** Seconds since the epoch, like `created`. */
+  readonly exited?: number;
 }
 
 /** A stand-in for the docker client. It records its arguments, then runs the script of the test, or exits with 7. */
@@ -41,7 +43,7 @@ async function anEngine(at: string, tasks: readonly Task[]): Promise<void> {
     if (found)
       return say({
         Id: idOf(found),
-        State: { Running: !found.state },
+        State: { Running: !found.state, FinishedAt: new Date((found.exited ?? -1) * 1_000).toISOString() },
         HostConfig: { NetworkMode: 'appnet' },
         NetworkSettings: { Networks: {} },
       });

@@ -168,6 +168,23 @@ for i in 1 2 3; do case "$*" in *--timestamps*) time="2027-01-01T00:00:$n$i.0000
     expect([code, stderr.includes(formatUtcTime(ago(3) * 1_000))]).toEqual([0, isReported]);
   });
 
+  it.each([
+    ['--since 4h', 5, true],
+    ['--since 4h', 2.01, false],
+    ['--since 1h', 5, false],
+    ['--until 6h', 5, false],
+  ])(
+    'with %s, and an exit %s hours ago, reports a deleted container in between: %s',
+    async (line, hours, isReported) => {
+      const old = { ...exited('shop_web.1.old', ago(9)), exited: ago(hours) };
+      const harness = await aCluster({ w1: [{ name: 'shop_web.1.new', created: ago(2) }, old] });
+      await harness.clientRuns('exit 0');
+      expect(await harness.run('logs', 'demo', 'shop_web', ...line.split(' '))).toBe(0);
+      const gap = `between ${formatUtcTime(ago(hours) * 1_000)} and ${formatUtcTime(ago(2) * 1_000)}`;
+      expect(harness.stderr.text().includes(gap)).toBe(isReported);
+    },
+  );
+
   it('does not call lines deleted while a node that may have them is unreachable', async () => {
     expect(await logs('--since 9h', null, 'exit 0')).toMatchObject({
       code: 0,
