@@ -56,7 +56,8 @@ export async function reportFailure(
     if (!file || !stack || (!diagnosis && failed.length === 0 && !stack.lateFailure && stack.state !== 'Held'))
       return `for details, run ${SKEP.explain(cluster)}`;
     const hasNewSecrets = plan.release !== null && changedSecretsOf(plan, plan.release).length > 0;
-    return nextStepAfter({ cluster, status: file.status, stack, services, hasLog: log.length > 0, hasNewSecrets });
+    const hasLog = log.length > 0;
+    return nextStepAfter({ cluster, status: file.status, stack, services, hasLog, hasNewSecrets, kill: kills[0] });
   }
   const summary = diagnosis?.cause ?? diagnosis?.because ?? result.reason;
   const lines = [

@@ -101,6 +101,7 @@ describe('the last lines of skep deploy', () => {
     await ana.commit('Crash', composeOf(1, { web: FAILS }));
     const { output } = await ana.deploy();
     expect(output.match(/.*out of memory.*/g), output).toEqual([expect.stringMatching(/shop_web.*limit of 64 MiB/)]);
+    expect(output).toContain('Next: raise deploy.resources.limits.memory');
   });
 
   it('are at most 12 on a terminal, apart from the build and the changes, for seven services and three routes', async () => {
