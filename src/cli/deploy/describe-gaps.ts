@@ -46,6 +46,8 @@ export function describeGaps(
       !isSameJson(rendered.file.services[key] ?? null, previous?.file.services[key] ?? null),
   );
   const failed = lateFailure ? [`The previous release failed: ${lateFailure}`] : [];
+  // These files only undo what has already been undone, so they start no task that could fail.
+  if (rollback && preview?.changes.length === 0) return failed;
   const news = describe(stack, rendered.file, previous?.file).filter(
     (line) =>
       !known.some((other) => isSameJson(other, line)) ||

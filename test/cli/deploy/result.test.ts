@@ -159,6 +159,26 @@ describe('the result of skep deploy', () => {
     expect(stack()?.rollback?.at).not.toBe(at);
   });
 
+  it('predicts no failure for files that only revert a withdrawn secret', async () => {
+    const web = 'image: web, ports: ["81:80"], healthcheck: {test: "true"}';
+    const filesOf = (token: string, labels = '') => ({
+      'compose.yaml': `services: {web: {${web}, environment: {TOKEN: ${token}},
+        deploy: {update_config: {order: start-first}, labels: {${labels}}}}}`,
+      'compose.override.yaml': '{}',
+    });
+    const { deploy, put, reconcile, stack } = await aProjectWithController(filesOf('a'), '0.12');
+    await deploy();
+    await reconcile(5);
+    await put('My.Shop', filesOf('b', 'skep.simulated: fails'));
+    await deploy('--timeout', '1m');
+    await reconcile(15);
+    expect(stack()?.rollback, stack()?.because).toBeDefined();
+    await put('My.Shop', filesOf('a'));
+    const { output } = await deploy();
+    expect(output).toContain('None of them changes');
+    expect(output).not.toContain('stays down');
+  });
+
   it('needs no answer if nothing changes, and says after an interrupt that the release continues', async () => {
     const { deploy, run, put, harness, sim } = await aProjectWithController(FILES);
     await deploy();
