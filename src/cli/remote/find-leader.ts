@@ -21,7 +21,7 @@ export async function waitForCopy(managers: Managers, context: CliContext, prefe
     if (chosen) return chosen;
     const isFailover =
       !found.deniedLeader && found.copies.some(({ report }) => report !== null && report.role !== 'excluded');
-    if (!isFailover || clock.monotonic() >= deadline) throw new CliError(describeAbsence(managers.cluster, found));
+    if (!isFailover || clock.monotonic() >= deadline) throw new CliError(describeAbsence(managers, found));
     if (polls === 0) printStderr(context, `${managers.cluster} has no leader at the moment. Waiting for one.`);
     await clock.sleep(POLL_MS, signal);
   }

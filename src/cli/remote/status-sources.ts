@@ -83,7 +83,7 @@ export async function statusSourceOf(
         const summary = `Cannot reach the controller of ${name} any more. skep keeps trying, and a lost connection stops no release:`;
         return [summary, ...failures.map((failure) => withName(failure, name))].join('\n  ');
       }
-      if (!best?.report || best.report.role === 'excluded') return describeAbsence(name, found);
+      if (!best?.report || best.report.role === 'excluded') return describeAbsence(managers, found);
       wasReached = true;
       const controller = controllerOf(best);
       const { role, diskProblem } = best.report;
@@ -92,7 +92,7 @@ export async function statusSourceOf(
       const files = withCurrentLeader(name, best);
       if (role === 'observer') return { files, controller };
       if (found.deniedLeader)
-        return { files, controller, warning: `This is the last known state. ${describeAbsence(name, found)}` };
+        return { files, controller, warning: `This is the last known state. ${describeAbsence(managers, found)}` };
       if (role !== 'leader') {
         const warning = [`No leader of ${name} responds, so this is the last known state.`, ...found.failures];
         return { files, controller, warning: warning.join('\n  ') };

@@ -141,7 +141,10 @@ export async function findCopies(
 }
 
 /** Why no running copy was found. */
-export function describeAbsence(cluster: string, { copies, failures, deniedLeader }: Copies): string {
+export function describeAbsence(
+  { cluster, machines }: Pick<Managers, 'cluster' | 'machines'>,
+  { copies, failures, deniedLeader }: Copies,
+): string {
   if (deniedLeader)
     return [
       `${deniedLeader} leads ${cluster}, and does not accept your SSH key. Any manager can become the leader, so authorize the key on all of them.`,
@@ -159,5 +162,9 @@ export function describeAbsence(cluster: string, { copies, failures, deniedLeade
     ...[...failures, ...stopped].sort().map((reason) => withName(reason, cluster)),
   ].join('\n  ');
   if (copies.length > 0) return reasons;
-  return `${reasons}\nIf a colleague has replaced the managers, pull the spec. Only if all managers are permanently lost, rebuild the cluster: see docs/guides/disaster-recovery.md#if-skep-ran-on-the-managers`;
+  const guide =
+    machines.length === 1
+      ? 'docs/guides/disaster-recovery.md#a-server-from-skep-init-is-lost'
+      : 'docs/guides/disaster-recovery.md#if-skep-ran-on-the-managers';
+  return `${reasons}\nIf a colleague has replaced the managers, pull the spec. Only if all managers are permanently lost, rebuild the cluster: see ${guide}`;
 }
