@@ -65,7 +65,9 @@ async function growTo(count, team) {
   for (const host of added.flatMap(({ hosts }) => hosts)) await lab.addRecord(host);
   const began = Date.now();
   const results = await Promise.allSettled(added.map(({ release }) => release()));
-  const failures = results.flatMap((result) => (result.status === 'rejected' ? result.reason.stdout : []));
+  const failures = results.flatMap((result, i) =>
+    result.status === 'rejected' ? { project: added[i], output: result.reason.stdout } : [],
+  );
   const succeeded = `${added.length - failures.length} of ${added.length} simultaneous pipelines succeeded`;
   projects.push(...added);
   const services = projects.reduce((sum, { serviceCount }) => sum + serviceCount, 0);
@@ -73,7 +75,10 @@ async function growTo(count, team) {
   console.log(
     `\n${count} project(s), ${services} services, ${routes} route(s): ${succeeded} in ${seconds(Date.now() - began)}`,
   );
-  if (failures.length > 0) throw new Error(failures.join('\n'));
+  for (const { project, output } of failures) {
+    console.log(`repeating the pipeline of ${project.name}, which printed:\n${output}`);
+    await project.release();
+  }
   for (const { name, hosts } of projects) for (const host of hosts) await firstAnswer(host, `${name}-`);
 }
 
