@@ -61,7 +61,10 @@ export async function createProject({ base, spec, https, env }, index) {
     mkdirSync(dirname(join(directory, file)), { recursive: true });
     writeFileSync(join(directory, file), text);
   }
-  const options = { cwd: directory, env: { ...env, NO_COLOR: '1', TIMEOUT: '5m', SKEP: `${process.execPath} ${program}` } };
+  const options = {
+    cwd: directory,
+    env: { ...env, NO_COLOR: '1', TIMEOUT: '5m', SKEP: `${process.execPath} ${program}` },
+  };
   const shell = (script) => promisify(execFile)('sh', ['-ec', `exec 2>&1; ${script}`], options);
   await shell(
     `git init -qb main --bare ../${name}.git; git init -qb main; git remote add origin file://${directory}.git`,
