@@ -130,6 +130,7 @@ async function aSite(servers: Readonly<Record<string, Server>>, answers: readonl
       add() {},
       attach: async () => null,
       connect: () => Promise.reject(new Error('not needed')),
+      prepareEngine() {},
       async close() {},
     }),
   });
