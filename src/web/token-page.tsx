@@ -40,7 +40,7 @@ export const TokenPage = ({ hint, isWrong = false, depth, next, user, hasCookie 
     ) : (
       <p>
         skep wrote a token to <code>web-token</code> in its state directory. Every token grants read access, and tokens
-        marked act also allow changes and show logs. If you use <code>skep web</code>, open the link that it prints.
+        marked act also allow changes and show logs. If skep printed a link on your computer, open that link instead.
       </p>
     )}
     <form method="post" class="ask" action="token">
