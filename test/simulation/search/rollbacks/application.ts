@@ -150,9 +150,11 @@ export const isBad = (file: string): boolean =>
 export function databaseNodeOf(world: World) {
   const [swarm] = world.swarms;
   const db = swarm?.services.find(({ name }) => name === 'shop_db');
-  const task = swarm?.tasks.find(({ service, state }) => service === db?.id && state === 'running');
-  const machine = task?.node && machineOfNode(world, task.node);
-  return machine && isEngineUp(machine) && machine.island === null ? machine.id : undefined;
+  // After a restore on another node, the old task still runs behind the partition.
+  const machines = swarm?.tasks.flatMap(({ service, state, node }) =>
+    service === db?.id && state === 'running' && node ? (machineOfNode(world, node) ?? []) : [],
+  );
+  return machines?.find((machine) => isEngineUp(machine) && machine.island === null)?.id;
 }
 
 /** The tasks that exit now: those of a crashing release, and those of `web` while it cannot reach its database. */
