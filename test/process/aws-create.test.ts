@@ -45,6 +45,7 @@ describe('skep create --provider aws', () => {
         5. launch the nodes, 5 × t3.medium, with Debian 13 and Docker 29.10
       About $198 a month at the us-east-1 list prices of December 2026, without traffic. Sustained load on a burstable type adds up to $0.05 per vCPU-hour. Needs an EC2 quota of 14 vCPUs, including one instance that is being replaced.
       Docker 29.10 is untested: skep was tested with Docker 29.8.
+      An upgrade can replace a node with data only once you have set up backups: see docs/guides/aws.md#back-up-service-data
       Deployments, logs and shells need AWS CLI 2.12 or later, but this computer has no aws in its PATH.
       You did not answer yes. Nothing was done. In a script, pass --yes-i-know prod.
       "
@@ -87,6 +88,8 @@ describe('skep create --provider aws', () => {
             log-opts:
               max-size: 20m
               max-file: "5"
+        rollout:
+          moveData: true
         controller:
           runsOn: Instance
         aws:
@@ -117,6 +120,12 @@ describe('skep create --provider aws', () => {
     expect(spec).toContain(String(execFileSync('sha256sum', { input })).slice(0, 64));
     execFileSync('tar', ['-xzC', aws.dir], { input });
     expect(readFileSync(join(aws.dir, 'skep-agent/package.json'), 'utf8')).toContain('0.7.0');
+  });
+
+  it('keeps a rollout.moveData that the operator has set', async () => {
+    const aws = await openEmptyAccount();
+    expect(await aws.create('prod', '--set spec.rollout.moveData=false')).toMatchObject({ code: 0 });
+    expect(readFileSync(join(aws.dir, 'clusters/prod.yaml'), 'utf8')).toContain('moveData: false');
   });
 
   it('finishes when it is repeated after a kill at any step, and creates nothing twice', async () => {

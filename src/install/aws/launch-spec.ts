@@ -59,6 +59,7 @@ const specIn = (
   provider?: unknown;
   aws?: { agent?: unknown; template?: unknown };
   engine?: { version?: unknown; config?: object };
+  rollout?: { moveData?: unknown };
 } => parse(text, { logLevel: 'error' })?.spec ?? {};
 
 type Outputs = Pick<ControllerOutputs, 'TableName' | 'VpcId' | 'SubnetIds' | 'NodeSecurityGroup' | 'KeyName'>;
@@ -102,6 +103,7 @@ export function completeDraft(
   return changeText(text, name, [
     ...(namesEngineVersion(text) ? [] : [{ path: 'spec.engine.version', value: DEFAULT_DOCKER_VERSION }]),
     ...(hasLogSettings ? [] : [{ path: 'spec.engine.config.log-opts', value: LOG_ROTATION }]),
+    ...(specIn(text).rollout?.moveData === undefined ? [{ path: 'spec.rollout.moveData', value: true }] : []),
     { path: 'spec.controller.runsOn', value: 'Instance' },
     { path: 'spec.aws', value: aws },
   ]).text;

@@ -34,6 +34,9 @@ import { describeRebuild, findRemains, isLost, type Remains } from './rebuild-st
 import { releaseKey } from './releases.ts';
 import { ACCOUNT_STACK, ACCOUNT_VERSION, accountVersionOf, isCreated, settle } from './stacks.ts';
 
+const BACKUPS_NOTE =
+  'An upgrade can replace a node with data only once you have set up backups: see docs/guides/aws.md#back-up-service-data';
+
 export interface LaunchRequest {
   /** A draft is completed and saved once the controller's stack exists. */
   readonly spec: AwsDraft | LocatedSpec;
@@ -157,7 +160,9 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
   ].filter((step) => typeof step === 'string');
   const cost = describeEstimate([controller, ...nodesOf(spec)], spec.spec.aws?.balancer);
   const untested = spec.spec.engine.version ? untestedVersionNotes(spec.spec.engine.version) : [];
-  const estimate = isNew ? [cost, ...untested, ...notes, ...(await awsCliNotes(spec, launcher))].join('\n') : null;
+  const estimate = isNew
+    ? [cost, ...untested, BACKUPS_NOTE, ...notes, ...(await awsCliNotes(spec, launcher))].join('\n')
+    : null;
   const tags = { ...spec.metadata.labels, ...spec.spec.aws?.tags };
   return {
     request,
