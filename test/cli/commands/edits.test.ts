@@ -285,6 +285,7 @@ describe('skep pause, resume, confirm and retry', () => {
     const specHash = specHashOf(parseFile('', SHOP).documents[0]?.spec as ClusterSpec);
     expect(await harness.run('abort', 'shop', '--reason', 'wrong image')).toBe(0);
     expect(await intents(harness)).toMatchObject([{ intent: { kind: 'abort', reason: 'wrong image', specHash } }]);
+    expect(harness.stdout.text()).toContain('rollout.moveData: true, set that to false');
     await put(harness.dir, 'clusters/again.yaml', SHOP);
     expect(await harness.run('rollout', 'shop', '--now')).toBe(0);
     const said = (await intents(harness)).find(({ intent }) => intent.kind === 'rollout');

@@ -20,16 +20,23 @@ export function withAddressHold(leaving: LeavingNode, situation: LiveSituation):
   const move = record.rollout?.moves?.findLast(({ from, why }) => from === node.member?.hostname && why === undefined);
   // The swarm can list a demoted leader as down while its containers still serve.
   const hasFailed = node.member?.state === 'down' && node.machine.engine === null;
-  if (!move || isLeaving(node) || hasFailed || !isOutdatedNode(node, situation)) return leaving;
+  // A demoted manager is removed even if a revert has made it up to date.
+  const isReplaced = isOutdatedNode(node, situation) || node.stage === 'demoted';
+  if (!move || isLeaving(node) || hasFailed || !isReplaced) return leaving;
   if (traitsOf(desired.spec).usesLocalEngine || desired.spec.spec.aws?.balancer) return leaving;
   const change = addressDigestOf(move);
   const isConfirmed = record.intents.some((intent) => intent.kind === 'confirm-change' && intent.change === change);
   const hasPorts = swarm.services.some(({ ports = [], hostPorts }) => ports.length + hostPorts.length > 0);
+  const destination = nodeNamed(move.to, situation);
+  // Another machine spec turns the destination into a source, but no client knows its address yet.
   const hasOtherSource = nodes.some(
-    (other) => other.pool?.rollout.moveData && isOutdatedNode(other, situation) && hasGuardedData(other, situation),
+    (other) =>
+      other.machine.id !== destination?.machine.id &&
+      other.pool?.rollout.moveData &&
+      isOutdatedNode(other, situation) &&
+      hasGuardedData(other, situation),
   );
   if (isConfirmed || !hasPorts || hasOtherSource || hasGuardedData(node, situation)) return leaving;
-  const destination = nodeNamed(move.to, situation);
   const newAddress = destination ? addressOf(destination) : 'another node';
   const hold: Hold = {
     reason: 'ReplacementHeld',

@@ -69,7 +69,7 @@ function reunionAdvice(node: Node, situation: LiveSituation): readonly Advice[] 
   );
   if (!move || !pool || nodes.filter((other) => other.pool === pool).length <= pool.count) return [];
   const [source, destination] = [move.from, move.to].map((hostname) => nodeNamed(hostname, situation));
-  if (!source || !destination) return [];
+  if (!source || !destination || source.stage === 'demoted') return [];
   if (![source, destination].every((one) => isOutdatedNode(one, situation) && dataToMoveOn(one, situation).length > 0))
     return [];
   const moved = swarm.services.filter((service) => hostnameOfService(service, swarm) === move.to);
@@ -93,6 +93,7 @@ function manualMoveAdvice(
 ): { readonly steps: readonly Advice[]; readonly needsBackups?: true; readonly hasMoves?: boolean } {
   const { swarm, record, nodes } = situation;
   const items = dataToMoveOn(node, situation);
+  if (items.length === 0) return { steps: [] };
   const movable = swarm.services.filter(
     (service) =>
       items.some(({ name }) => service.localData.includes(name)) &&

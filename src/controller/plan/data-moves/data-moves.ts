@@ -12,7 +12,7 @@ import type { PoolSnapshot } from '../rollout/pool-snapshots.ts';
 import { type LiveSituation, merge, operatorHold, type PartialPlan } from '../situation.ts';
 import { type Attempt, attemptHold, withAttempt } from './attempts.ts';
 import { forecastSteps } from './forecast-step.ts';
-import { dataToMoveOn, judgeNode, servicesOfGroups } from './judge.ts';
+import { dataToMoveOn, judgeNode, reasonMovedDataStays, servicesOfGroups } from './judge.ts';
 import { changeInProgress, healthProblemsOf, protectionProblemsOf, urgentWork } from './readiness.ts';
 import { dataWait, moveWait, type SourceReports, verificationReport } from './report.ts';
 import { superviseMove } from './supervise.ts';
@@ -113,7 +113,9 @@ function planSources(sources: readonly Source[], turn: Turn, situation: LiveSitu
   }
   const current = begun ? decided[0] : decided.find(({ isBlocked }) => !isBlocked);
   const { surgePool, order, destination, isBlocked, failure } = current ?? {};
-  const empty = isBlocked && destination && !hasGuardedData(destination, situation) ? destination : undefined;
+  // The destination of a demoted manager has taken its place in Raft.
+  const isDispensable = isBlocked && current?.node.stage !== 'demoted';
+  const empty = isDispensable && destination && !hasGuardedData(destination, situation) ? destination : undefined;
   const unneeded =
     begun?.snapshot.poolNodes.find((node) => isLeaving(node) && !begun.snapshot.outdated.has(node)) ?? empty;
   const attempt =
@@ -164,16 +166,12 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
   const volumes = volumesOn(node, situation);
   const hold = operatorHold(record.cluster, node, 'replace') ?? attemptHold(node, volumes, situation);
   if (hold) return { isBlocked: true, holds: [hold] };
-  const change = changeInProgress(
-    swarm.services.filter(({ localData }) => localData.some((name) => volumes.includes(name))),
-    situation,
-  );
+  const change = changeInProgress(volumes, situation);
   if (change !== null) return waitFor(node, change);
   const { groups, obstacles } = judgeNode(node, situation);
   if (!desired.spec.spec.backups) return blockedBy(['the cluster has no spec.backups', ...obstacles]);
   if (obstacles.length > 0) return blockedBy(obstacles);
-  if (groups.length === 0)
-    return blockedBy(['no service uses the data that has moved, so that move cannot be verified']);
+  if (groups.length === 0) return blockedBy([reasonMovedDataStays(node, situation)]);
   if (!isNext || !(turn.isTurn || destination)) return {};
   if (!destination && hasDataSurge(snapshot, situation))
     return blockedBy([`pool ${pool.name} already exceeds its count, and has no up-to-date node without data`]);

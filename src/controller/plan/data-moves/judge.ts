@@ -2,8 +2,9 @@ import { agentVersionIn, isSupportedAgent } from '../../../model/agent-version.t
 import { backsUp, userOf } from '../../../model/data/data-users.ts';
 import { servicesInMove } from '../../../model/data/move.ts';
 import { describeDisplacement } from '../../../model/data/volume-locations.ts';
-import { withPinnedNode } from '../../../model/policy/pinned-node.ts';
+import { pinnedNodeFromConstraints, withPinnedNode } from '../../../model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { drainSafetyHold } from '../drains/drain.ts';
@@ -16,6 +17,8 @@ import { withSurgeNode } from '../rollout/pool-snapshots.ts';
 import type { LiveSituation } from '../situation.ts';
 
 /** Decides whether a rollout can take all the data off a node. A group is the services that share volumes. */
+
+const PIN_LABEL = `${LABEL.data}: home under deploy.labels`;
 
 export interface Judgment {
   /** In the order in which they move: known databases last. */
@@ -34,7 +37,9 @@ export const servicesOfGroups = (
 export const dataToMoveOn = ({ machine, member }: Node, { swarm, copies }: LiveSituation) =>
   protectedDataOn(machine, member, swarm.services, swarm).filter(
     ({ name }) =>
-      !copies.some(({ source, disk, unverified }) => source === name && disk?.node === member?.hostname && unverified),
+      !copies.some(
+        ({ source, disk, mark }) => source === name && disk?.node === member?.hostname && mark === 'emptied',
+      ),
   );
 
 /**
@@ -63,8 +68,11 @@ export function judgeNode(node: Node, situation: LiveSituation, destination?: Me
     const checked = checkMove(service.name, target.hostname, { ...situation, swarm });
     const sharers = service.localData.length > 0 ? servicesSharingVolumes(service, situation.swarm) : [service];
     for (const sharer of sharers) judged.add(sharer.name);
-    obstacles.push(...(checked.ok ? groupObstaclesOf(checked.value, sharers, situation) : [checked.problem]));
-    if (!checked.ok) continue;
+    if (!checked.ok) {
+      obstacles.push(destination ? checked.problem : problemOnNewNode(checked.problem, sharers, target, situation));
+      continue;
+    }
+    obstacles.push(...groupObstaclesOf(checked.value, sharers, situation));
     groups.push(checked.value);
     swarm = withServicesOn(target, servicesInMove(checked.value), swarm);
   }
@@ -78,6 +86,39 @@ export function judgeNode(node: Node, situation: LiveSituation, destination?: Me
     groups: groups.sort((a, b) => Number(hasDatabase(a)) - Number(hasDatabase(b))),
     obstacles: drainHold ? [drainHold.why] : [...new Set(obstacles)],
   };
+}
+
+/** Why a group cannot move to a node that does not exist yet, whose made-up name no constraint can allow. */
+function problemOnNewNode(
+  problem: string,
+  sharers: readonly ServiceView[],
+  target: Member,
+  { stacks }: LiveSituation,
+): string {
+  const [conflict] = stacks
+    .flatMap(({ desired }) => (desired?.ok ? desired.value.services : []))
+    .filter(({ name }) => sharers.some((sharer) => sharer.name === name))
+    .flatMap(({ name, data }) =>
+      (data?.constraints ?? []).flatMap((constraint) =>
+        meetsConstraints([constraint], target)
+          ? []
+          : `no new node meets the constraint ${constraint} of ${name}: replace it with ${PIN_LABEL}`,
+      ),
+    );
+  return conflict ?? problem.replaceAll(target.hostname, 'a new node');
+}
+
+/** Why a node is held although all its data has moved, and no verification is in progress. */
+export function reasonMovedDataStays({ member }: Node, { swarm, copies }: LiveSituation): string {
+  const moved = copies.filter(({ disk, mark }) => mark === 'emptied' && disk?.node === member?.hostname);
+  const users = swarm.services.filter(
+    (service) => !isJob(service) && moved.some(({ source }) => service.localData.includes(source)),
+  );
+  const unpinned = users.find((service) => pinnedNodeFromConstraints(service) === null);
+  if (unpinned) return `the data of ${unpinned.name} has moved, but the service is no longer pinned: add ${PIN_LABEL}`;
+  return moved.every(({ source }) => users.some(({ localData }) => localData.includes(source)))
+    ? 'the data has moved, but its services are not pinned to another node that is up'
+    : 'no service uses the data that has moved, so that move cannot be verified';
 }
 
 function nodeObstaclesOf(

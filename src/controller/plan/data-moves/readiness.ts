@@ -1,4 +1,5 @@
 import { pendingRequests } from '../../../model/data/requests.ts';
+import { copiesOfSources } from '../../../model/data/volumes.ts';
 import { STACK_LABEL, type StackState } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -16,17 +17,23 @@ import { planStacks } from '../stacks/stacks.ts';
 const stackStatesIn = oncePerSituation((situation) => planStacks(situation, true).states);
 
 /** A forecast assumes that deployments succeed, and may lack their files. */
-const stacksOf = (services: readonly ServiceView[], situation: LiveSituation): readonly StackState[] =>
-  situation.facts.isForecast
-    ? []
-    : stackStatesIn(situation).filter(({ name }) => services.some(({ labels }) => labels[STACK_LABEL] === name));
+const stacksNamed = (names: readonly (string | undefined)[], situation: LiveSituation): readonly StackState[] =>
+  situation.facts.isForecast ? [] : stackStatesIn(situation).filter(({ name }) => names.includes(name));
 
-/** Describes work that is changing the services' placement or replicas, so that they cannot be judged now. Otherwise null. */
-export function changeInProgress(services: readonly ServiceView[], situation: LiveSituation): string | null {
+const stackNameOf = ({ labels }: ServiceView): string | undefined => labels[STACK_LABEL];
+
+const stacksOf = (services: readonly ServiceView[], situation: LiveSituation): readonly StackState[] =>
+  stacksNamed(services.map(stackNameOf), situation);
+
+/** Describes work that is changing the services of these volumes, so that they cannot be judged now. Otherwise null. */
+export function changeInProgress(volumes: readonly string[], situation: LiveSituation): string | null {
+  const services = situation.swarm.services.filter(({ localData }) => localData.some((name) => volumes.includes(name)));
   const stopped = services.find((service) => isStoppedBySkep(service, situation));
   if (stopped) return `${stopped.name} is stopped for a backup or restore`;
   const hasTemporaryPin = services.some(({ labels }) => LABEL.pin in labels);
-  const stack = stacksOf(services, situation).find(
+  // While a service is being renamed, none mounts its volume.
+  const recordedStacks = copiesOfSources(situation.copies, volumes).map(({ stack }) => stack);
+  const stack = stacksNamed([...services.map(stackNameOf), ...recordedStacks], situation).find(
     ({ state }) => state === 'Deploying' || (state === 'Healthy' && hasTemporaryPin),
   );
   return stack ? `stack ${stack.name} is being deployed` : null;
@@ -55,8 +62,9 @@ export function healthProblemsOf(
     const { good, failed, shrunk } = record.backups?.services[service.name] ?? {};
     return backupMethodOf(service) && service.replicas !== 0 && (failed || shrunk || (!good && !facts.isForecast));
   });
+  const isActiveFormerManager = node.stage === 'demoted' && node.member?.availability === 'active';
   return [
-    !isAvailable(node) && 'the node is not ready and active',
+    !isAvailable(node) && !isActiveFormerManager && 'the node is not ready and active',
     stack ? `stack ${stack.name} is ${stack.state}` : stackProblemOf(services, situation),
     ...withoutBackup.map(({ name }) => `the last backup of ${name} is missing or not good`),
   ].filter((problem) => typeof problem === 'string');

@@ -109,6 +109,7 @@ export function verificationReport(
   if (!shortfall.hasFailed)
     return dataWait(`${node.machine.id} stays until the move of ${service} is verified: ${shortfall.why}`);
   const { lacksBackup } = shortfall;
+  const isReachable = reachableNode(to, situation) !== null;
   // The label would also give up the data that has not moved yet.
   const mayDiscard = node.member?.hostname === from && hasOnlyMovedData(node, situation);
   return {
@@ -117,15 +118,20 @@ export function verificationReport(
     machine: node.machine.id,
     why: `the move of ${service} from ${from} to ${to} is not verified: ${shortfall.why}`,
     ...clearedBy(
+      !isReachable &&
+        commandStep(
+          `before a restore or an empty start, after which skep may remove ${from}, save its files as of the move, which can be newer than any backup: `,
+          SKEP.listReplaced(cluster),
+        ),
       backupsAdvice(situation),
       commandStep(
         'find and fix the cause: ',
         lacksBackup ? SKEP.listBackups(cluster, lacksBackup) : SKEP.explain(cluster, service),
       ),
-      reachableNode(to, situation) &&
+      isReachable &&
         checkMove(service, from, situation).ok &&
         commandStep('or move the current data back: ', SKEP.move(cluster, service, from)),
-      commandStep(`${from} also has the files as of the move: `, SKEP.listReplaced(cluster)),
+      isReachable && commandStep(`${from} also has the files as of the move: `, SKEP.listReplaced(cluster)),
       mayDiscard &&
         losingData(
           commandStep('or delete those files permanently: ', REMEDIATION_COMMANDS.discardNodeData(cluster, from)),

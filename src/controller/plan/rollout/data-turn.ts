@@ -34,7 +34,10 @@ export function hasDataSurge(
   situation: LiveSituation,
 ): boolean {
   if (poolNodes.length <= pool.count || replaceable.length > 0) return false;
-  const isShrinking = poolNodes.some((node) => isLeaving(node) || (pool.role === 'manager' && isDemoted(node)));
+  // A demoted manager can get new data while it waits for the confirmation of its address.
+  const isShrinking = poolNodes.some(
+    (node) => isLeaving(node) || (pool.role === 'manager' && isDemoted(node) && !hasGuardedData(node, situation)),
+  );
   return !isShrinking && [...outdated].some((node) => hasGuardedData(node, situation));
 }
 

@@ -25,6 +25,19 @@ import {
 const SETTLED = { startedAt: 0, state: 'well', since: 0, weak: [] } as const;
 const CLOSED = { maintenance: { windows: [{ start: '0 0 29 2 *', duration: '1m' }] } };
 
+const AWS = {
+  region: 'eu-west-3',
+  image: { id: 'ami-0123456789abcdef0' },
+  agent: { source: 'https://example.com/skep-agent-0.12.0-linux-x64.tgz', sha256: 'f'.repeat(64) },
+};
+const onAws = (aws: object = {}, machine: object = {}) => ({
+  provider: 'aws',
+  engine: { version: '29.8' },
+  aws: { ...AWS, ...aws },
+  managers: { count: 1, machine: { instanceType: 't3.medium' } },
+  workers: [{ name: 'web', count: 1, machine: { instanceType: 't3.medium', ...machine } }],
+});
+
 /** The first worker is outdated, and has the database. A second one is its replacement. */
 function aRollout(workers: 1 | 2, spec: object = {}, service: Partial<ServiceView> = {}): Situation {
   const declared = {
@@ -141,6 +154,11 @@ describe('an outdated node with data', () => {
     }),
   );
 
+  it('is not moved to a Spot Instance', () =>
+    expect(settled(aRollout(1, onAws({}, { spot: true }))).holds).toMatchObject([
+      { reason: 'LocalDataHeld', why: expect.stringContaining('are Spot Instances') },
+    ]));
+
   it('gives up a destination with another architecture, and launches no other', () => {
     const { steps, record } = decide(withMember(aRollout(2), W2, { platform: { os: 'linux', arch: 'aarch64' } }));
     expect(steps).toMatchObject([{ hostname: W2, availability: 'drain' }]);
@@ -213,13 +231,15 @@ describe("a rollout's move", () => {
 });
 
 it('the last source is drained only after its address is confirmed, if a port is published', () => {
-  const emptied = (ports: readonly string[]) =>
-    withMachine(withAttempt(withDatabase(aRollout(2), W2, { ports })), W1, { localData: [] });
+  const emptied = (ports: readonly string[], spec: object = {}) =>
+    withMachine(withAttempt(withDatabase(aRollout(2, spec), W2, { ports })), W1, { localData: [] });
   const change = addressDigestOf({ from: W1 });
   const drained = { steps: [{ hostname: W1, availability: 'drain' }] };
   expect(settled(emptied(['80/tcp']))).toMatchObject({ steps: [], holds: [{ reason: 'ReplacementHeld', change }] });
   expect(settled(withIntent(emptied(['80/tcp']), 'confirm-change', { change }))).toMatchObject(drained);
   expect(settled(emptied([]))).toMatchObject(drained);
+  expect(settled(emptied(['80/tcp'], onAws())).holds).toMatchObject([{ change }]);
+  expect(settled(emptied(['80/tcp'], onAws({ balancer: {} }))).holds).toEqual([]);
 });
 
 it('a demoted source that the new leader lists as down keeps its address while its engine responds', () => {

@@ -1,94 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { ok } from '../../../../src/base/result.ts';
-import { createStacks } from '../../../../src/controller/stacks/stacks.ts';
 import { SKEP } from '../../../../src/model/commands.ts';
-import type { Move } from '../../../../src/model/data/move.ts';
-import type { Intent } from '../../../../src/model/record.ts';
 import { describeStep } from '../../../../src/model/step.ts';
-import { generatedComposeRenderer } from '../../../../src/simulation/stacks/compose.ts';
-import { createSimulatedController } from '../../../support/planner/simulated-controller.ts';
+import { moveBranches } from '../../../../src/report/cluster-branch.ts';
 import { runAdvice } from '../../../support/run-advice.ts';
-import { app, BACKUPS, HOME, labelled, postgres } from '../data/data-cluster.ts';
+import { app, labelled } from '../data/data-cluster.ts';
+import { aShop, DATABASE, FILES, SHOP } from './shop.ts';
 
 /** Whole rollouts with `moveData`, in a simulated cluster. */
-
-const FILES = { ...HOME, 'skep.backup': 'files' };
-const SHOP = {
-  db: postgres('rows', labelled(HOME)),
-  web: app('uploads', labelled(FILES, { replicas: 2 })),
-  cron: app('uploads', labelled(HOME)),
-};
-const DATABASE = { db: postgres('rows') };
-
-/** @param workers with none, the only manager has the data */
-async function aShop(services: object, workers = 0) {
-  const crashes = { isOn: false };
-  const sim = createSimulatedController(1, {
-    failpoint: (name) => {
-      if (crashes.isOn && name === 'write-record:after') throw new Error('killed');
-    },
-  });
-  const run = () => Promise.reject(new Error('there is no program'));
-  const stores = { read: async () => ok({ to: BACKUPS.backups.to, env: {}, image: 'restic' }) };
-  Object.assign(sim.ports, {
-    writer: '0.12',
-    stores,
-    stacks: createStacks({ specs: '/', env: {}, run, renderer: generatedComposeRenderer }),
-  });
-  const world = () => sim.worlds.read(sim.cluster);
-  const status = () => sim.status().status;
-  const machines = () => world()?.machines.map(({ id }) => id as string) ?? [];
-  const move = () => world()?.record?.backups?.move;
-  const seen = { holds: new Set<string>(), machines: new Set<string>(), moves: new Map<number, Move>() };
-
-  async function until(isDone: () => unknown): Promise<void> {
-    for (let i = 0; i < 900; i++) {
-      const { nextMs } = await sim.pass().catch((error) => (crashes.isOn ? { nextMs: 0 } : Promise.reject(error)));
-      await new Promise((done) => setImmediate(done));
-      for (const { reason, why } of status().holds) seen.holds.add(`${reason}: ${why}`);
-      for (const id of machines()) seen.machines.add(id);
-      const current = move();
-      if (current) seen.moves.set(current.asked, current);
-      if (isDone()) return;
-      await sim.clock.step(Math.min(Math.max((nextMs ?? 20_000) * 4, 2_000), 20_000));
-    }
-    throw new Error(`still ${status().because}`);
-  }
-  function commit(machine: string, rollout: object = {}, more: object = {}, files = services): void {
-    const stacks = [{ name: 'shop', watch: '30s', compose: [JSON.stringify({ services: files })] }];
-    const spec = {
-      backups: { ...BACKUPS.backups, restoreBeforeStart: false },
-      ...{ stacks, health: { unhealthyAfter: '2m' }, rollout: { moveData: true, ...rollout }, ...more },
-      simulated: { machines: { [workers > 0 ? 'web' : 'managers']: machine } },
-      ...(workers > 0 && { managers: { count: 1, availability: 'Drain' } }),
-    };
-    sim.declare({ workers: workers > 0 ? { web: workers } : {}, spec });
-  }
-  const isReady = () =>
-    status().phase === 'Ready' && world()?.record?.rollout === null && status().stacks?.[0]?.state === 'Healthy';
-  commit('first');
-  await until(() => isReady() && status().backups?.length && status().backups?.every(({ state }) => state === 'Good'));
-  return {
-    ...{ sim, status, machines, seen, crashes, until, commit },
-    first: machines(),
-    moved: () => [...seen.moves.values()].flatMap(({ sources, why }) => (why === undefined ? sources : [])),
-    untilReady: () => until(isReady),
-    untilPhase: (phase: Move['phase']) => until(() => move()?.phase === phase),
-    /** Returns the holds once an unneeded node has had time to leave. */
-    async untilHeld() {
-      let heldSince = sim.clock.now();
-      await until(() => {
-        if (status().holds.length === 0) heldSince = sim.clock.now();
-        return sim.clock.now() - heldSince > 90_000;
-      });
-      return status().holds;
-    },
-    ask(kind: Intent['kind'], more: Partial<Intent> = {}) {
-      const at = sim.clock.now();
-      sim.intents.push({ id: `${kind}${at}`, kind, by: 'ada', at, reason: null, until: null, ...more });
-    },
-  };
-}
 
 describe('a rollout with moveData', () => {
   it('replaces the only node as its plan says, and asks only about the address', async () => {
@@ -114,6 +32,18 @@ describe('a rollout with moveData', () => {
     expect(shop.moved()).toEqual(['shop_uploads', 'shop_rows']);
     expect([...shop.first, ...shop.machines()]).toEqual([...shop.seen.machines]);
     expect(shop.status().stacks).toMatchObject([{ running: 5 }]);
+  });
+
+  it('S38: reports its progress, and sends no alert, also for a backup that stops its service again', async () => {
+    const shop = await aShop({ ...DATABASE, web: app('uploads', labelled({ ...FILES, 'skep.backup': 'stop' })) });
+    shop.commit('second');
+    await shop.sim.pass();
+    expect(JSON.stringify(shop.sim.lastForecast()?.batches)).toContain('shop_web stops once more for its backup');
+    await shop.untilPhase('bring');
+    expect(JSON.stringify(moveBranches(shop.status()))).toContain(`move of shop_db  ${shop.first[0]} → `);
+    await shop.until(() => shop.status().because.includes('stays until the move of shop_db is verified'));
+    await shop.untilReady();
+    expect([shop.moved(), [...shop.seen.alerts]]).toEqual([['shop_rows', 'shop_uploads'], []]);
   });
 
   it('replaces several workers without a hold, although the controller dies after each write', async () => {
