@@ -91,6 +91,8 @@ export function missingPorts(ports: readonly ExpectedPort[], situation: LiveSitu
       if (result?.isAnswering || !hasTaskFor(expected, service, member.id, swarm)) return [];
       // A reply counts only if its TTL fits Docker's namespaces, so on such an engine only a failure is conclusive.
       if (!result && hasUnknownInternals(member.engineVersion)) return [];
+      // Nodes probe each other's ports, so the replacement of a single node has no results once the old one has left.
+      if (!result && swarm.members.length === 1) return [];
       const cause = result && causeOf(result, network.faults, now);
       // A forecast runs no probes.
       if (facts.isForecast && !cause) return [];

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { networkBlockingRollout } from '../../../../src/controller/plan/rollout/network-gate.ts';
-import { portsBlockingReturn } from '../../../../src/controller/plan/rollout/port-gate.ts';
+import { portsBlockingReturn, portsBlockingRollout } from '../../../../src/controller/plan/rollout/port-gate.ts';
 import { planRollout } from '../../../../src/controller/plan/rollout/rollout.ts';
 import type { MachineId, NodeId } from '../../../../src/model/ids.ts';
 import type { TrackedFault } from '../../../../src/model/network/watch.ts';
@@ -101,6 +101,13 @@ describe('the next replacement', () => {
     const results = { [OLD]: 'answers', ...result } as const;
     expect(planOf({ results, rollout: missingFor(4) })).toMatchObject(WAITS);
     expect(planOf({ results, rollout: missingFor(5) }).holds).toMatchObject([{ why: expect.stringContaining(state) }]);
+  });
+
+  it('does not wait for a result on the only remaining node, which no other node can probe', () => {
+    const situation = situationOf({ results: {}, rollout: missingFor(9) });
+    const members = situation.swarm.members.filter(({ id }) => id === nodeOf(NEW));
+    expect(portsBlockingRollout(situation)).toMatchObject({ reason: 'CanaryFailed' });
+    expect(portsBlockingRollout({ ...situation, swarm: { ...situation.swarm, members } })).toBeNull();
   });
 
   it('waits only for a port that fails, if the engine is newer than the recordings', () => {
