@@ -4,7 +4,7 @@ import { HOLDS, type HoldReason, holdKind } from '../../model/hold.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { World } from '../../providers/simulated/world.ts';
 import { swarmsIn } from '../snapshot.ts';
-import { changesOf, type EndState, type Invariant, reconcileEntriesOf, type Violation } from '../trace.ts';
+import { changesOf, type EndState, type Invariant, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
 import { isDestructive } from './observations.ts';
 
 /** L1: after the faults stop, every cluster converges or settles in a listed hold. None waits forever. */
@@ -98,6 +98,11 @@ function idleOutdated(name: ClusterName, { worlds }: EndState): string | undefin
 const hasDifferentInputs = (original: unknown, current: unknown): boolean =>
   original !== undefined && canonicalJson(original) !== canonicalJson(current);
 
+/** If someone else has deleted the record, skep needs a valid spec to rebuild it. Until then, it must report the invalid one. */
+const awaitsValidSpec = (trace: Trace, cluster: ClusterName): boolean =>
+  (trace.end?.statuses.get(cluster)?.status.holds ?? []).some(({ reason }) => reason === 'SpecInvalid') &&
+  !changesOf(trace).some((change) => change.cluster === cluster && change.before?.record && !change.after?.record);
+
 /**
  * L2: nothing is lost, leaked or created twice, no matter when a process crashes. Ready means that the world matches
  * the spec.
@@ -114,7 +119,7 @@ export const L2: Invariant = (trace) => {
     }));
   });
   const orphans = (end?.worlds ?? []).flatMap(({ cluster, record, machines, owner }): readonly Violation[] =>
-    end && record === null && machines.length > 0 && owner === trace.owner
+    end && record === null && machines.length > 0 && owner === trace.owner && !awaitsValidSpec(trace, cluster)
       ? [
           {
             invariant: 'L2',
