@@ -2,13 +2,14 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { ON_SERVER, SKEP } from '../../src/model/commands.ts';
 import { fingerprint } from '../../src/model/hosts/host-key.ts';
+import { FILE_SET_PATHS } from '../../src/model/installed/layout.ts';
 import { isoTime } from '../../src/model/iso-time.ts';
 import { evaluateReplacement } from '../../src/operations/init/replacement-progress.ts';
 import { encodeFile } from '../../src/spec-files/delivery/cluster-files.ts';
 import { runAdvice } from '../support/run-advice.ts';
 import { NOW } from './support/cli-context.ts';
 import { aBareServer, anInitSite, hostKeyOf, layerOf } from './support/init-site.ts';
-import { aNode, aStatus } from './support/status-builder.ts';
+import { aNode, aStatus, put } from './support/status-builder.ts';
 
 type Site = Awaited<ReturnType<typeof anInitSite>>;
 
@@ -22,6 +23,15 @@ async function afterLoss(managers = ['s1', 's2', 's3']): Promise<Site> {
   site.serverAt('s1').failure = 'no-answer';
   setFirstMember(site, { state: 'down' });
   return site;
+}
+
+const GIT_SOURCE = JSON.stringify({ url: 'git@git.test:shop', branch: 'main', path: 'clusters', knownHosts: '' });
+const SOPS_FILE =
+  'KEY=ENC[AES256_GCM,data:a,iv:b,tag:c,type:str]\nsops_mac=ENC[AES256_GCM,data:a]\nsops_version=3.9.0\n';
+
+function giveController({ world }: Site, path: string, content: string): void {
+  const files = { ...world.fileSet.pushed?.files, [path]: encodeFile(content) };
+  world.fileSet = { ...world.fileSet, pushed: layerOf(files) };
 }
 
 describe('skep init --replace', () => {
@@ -83,6 +93,42 @@ describe('skep init --replace', () => {
     site.world.servers.s1 = aBareServer(1);
     expect([await site.type('init s1 --replace s1', 'yes'), site.world.changes]).toEqual([1, []]);
     expect(site.stderr.text()).toContain('its recorded host key');
+  });
+
+  it.each([
+    ['git', 'git.json', GIT_SOURCE],
+    ['sops', 'project/secrets.env', SOPS_FILE],
+  ])('changes nothing if the controller needs %s, which the new manager lacks', async (missing, path, content) => {
+    const site = await afterLoss();
+    execFileSync('git', ['init', '-q'], { cwd: site.dir });
+    giveController(site, path, content);
+    site.serverAt('s4').missing = missing;
+    expect([await site.type(REPLACE, 'yes'), site.world.changes]).toEqual([1, []]);
+    expect(site.stderr.text()).toContain(`s4: ${missing} is missing`);
+  });
+
+  it('tells a clone from before the replacement to pull', async () => {
+    const site = await afterLoss();
+    const before = await site.localSpec();
+    await site.type(REPLACE, 'yes');
+    site.serverAt('s4').role = 'manager';
+    site.world.members[0] = { ...site.serverAt('s4'), state: 'ready', labels: {} };
+    await put(site.dir, 'clusters/prod.yaml', before);
+    expect(await site.type(REPLACE, 'yes')).toBe(1);
+    expect(site.stderr.text()).toMatch(/s4 is a manager, .* Pull the spec/);
+  });
+
+  it('ends with every hold that needs the operator', async () => {
+    const site = await afterLoss();
+    const hold = { what: 'restart other servers', why: 'no return', release: 'retry', since: isoTime(NOW) };
+    site.world.status = {
+      holds: [
+        { ...hold, reason: 'CanaryFailed' },
+        { ...hold, reason: 'OutsideWindow', isWished: true },
+      ],
+    };
+    expect(await site.type(REPLACE, 'yes')).toBe(0);
+    expect(site.stdout.text().match(/Held \(\w+\)/g)).toEqual(['Held (CanaryFailed)']);
   });
 
   it('points to a rebuild if the only manager is lost', async () => {
@@ -216,9 +262,7 @@ describe('skep init --replace', () => {
     const { world } = site;
     execFileSync('git', ['init', '-q'], { cwd: site.dir });
     const { 'project/prod.yaml': _, ...files } = world.fileSet.pushed?.files ?? {};
-    const source = encodeFile(
-      JSON.stringify({ url: 'git@git.test:shop', branch: 'main', path: 'clusters', knownHosts: '' }),
-    );
+    const source = encodeFile(GIT_SOURCE);
     const commit = async () => layerOf({ 'project/prod.yaml': encodeFile(await site.localSpec()) });
     world.fileSet = { sequence: 9, pushed: layerOf({ ...files, 'git.json': source }), git: await commit() };
     expect([await site.type(REPLACE, 'yes'), site.stderr.text()]).toEqual([
@@ -306,6 +350,15 @@ describe('the third server', () => {
     ['label tier', { workers: [{ name: 'workers', count: 1, nodeLabels: { tier: 'db' } }] }, () => {}],
     ['availability is Drain', { managers: { count: 1, availability: 'Drain' } }, () => {}],
     ['processor aarch64', {}, (site) => Object.assign(site.serverAt('s2'), { processor: 'aarch64' })],
+    [
+      's2: sops is missing',
+      {},
+      (site) => {
+        giveController(site, 'secrets.env', SOPS_FILE);
+        giveController(site, FILE_SET_PATHS.sopsKey, 'AGE-SECRET-KEY-1');
+        site.serverAt('s2').missing = 'sops';
+      },
+    ],
     ['s2 is down', {}, (site) => Object.assign(site.serverAt('s2'), { failure: 'no-answer' })],
     ['skep 0.11.0', {}, ({ world }) => Object.assign(world, { version: '0.11.0' })],
   ])('gets no offer, and the plan says: %s', async (obstacle, spec, arrange) => {

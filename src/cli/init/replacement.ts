@@ -11,7 +11,7 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { PlacedServer, Replacement } from '../../operations/init/facts.ts';
 import { statusOf } from '../../operations/init/installed-controller.ts';
-import { dataHoldOf, evaluateReplacement } from '../../operations/init/replacement-progress.ts';
+import { evaluateReplacement } from '../../operations/init/replacement-progress.ts';
 import type { InitRun } from '../../operations/init/steps.ts';
 import { describeNodeLosses } from '../../report/node-loss.ts';
 import { printable } from '../../report/printable.ts';
@@ -119,7 +119,7 @@ export async function finishReplacement(
   const hosts = [...new Set(routesOf(spec).map(({ host }) => host))];
   const address = successor.addresses.find(isPublic) ?? 'its public address';
   const role = isManager ? 'a manager, and runs the controller' : 'a worker';
-  const holds = status.holds.filter((hold) => hold === dataHoldOf(status, lost) || hold.reason === 'DataMissing');
+  const holds = status.holds.filter(({ isWished }) => !isWished);
   const awaiting = (status.backups ?? []).flatMap(({ service, state }) => (state === 'AwaitingRestore' ? service : []));
   return [
     lost === successor.name ? `✓ ${lost} is ${role}.` : `✓ ${successor.name} has replaced ${lost}. It is ${role}.`,

@@ -1,5 +1,6 @@
 import { CliError } from '../../base/exit.ts';
 import type { CandidateServer } from '../../install/managers/inspect-server.ts';
+import { missingPrerequisites } from '../../install/managers/prerequisites.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import { preferredHostKey } from '../../model/hosts/host-key.ts';
@@ -8,6 +9,8 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import { LOG_FLAGS } from '../../model/swarm/log-rotation.ts';
 import type { EngineOffers } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
+import { usesSops } from '../../spec-files/delivery/cluster-files.ts';
+import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 
 /** What `skep init` knows before it changes anything. */
@@ -70,6 +73,15 @@ export const stayingEntries = ({
   (located?.document.spec?.spec.hosts?.machines ?? []).filter(
     ({ name }) => !replacement?.pending || name !== replacement.name,
   );
+
+/** Why the server cannot run the cluster's controller. The leader checks the same before it installs one on a new manager. */
+export const controllerObstaclesOf = (server: CandidateServer, { name, files }: InitFacts): readonly string[] =>
+  missingPrerequisites(server, {
+    cluster: name,
+    usesSops: usesSops(files ?? {}),
+    usesGit: gitSourceIn(files ?? {}) !== null,
+    hasStacks: !server.needsEngine,
+  });
 
 /** A server with its address in the swarm. */
 export interface PlacedServer extends CandidateServer {

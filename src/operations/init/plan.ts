@@ -1,5 +1,5 @@
 import type { CandidateServer } from '../../install/managers/inspect-server.ts';
-import { missingPrerequisites, snapServers } from '../../install/managers/prerequisites.ts';
+import { snapServers } from '../../install/managers/prerequisites.ts';
 import { routesIn } from '../../install/managers/routes.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import { overlap, parseNetwork } from '../../model/cluster-spec/network.ts';
@@ -10,7 +10,15 @@ import type { SshRoute } from '../../model/installed/routes.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import { chooseEngine, type EngineChoice } from './choose-engine.ts';
 import { chooseMtu, type MtuPlan } from './choose-mtu.ts';
-import { assertNone, entryOf, type InitFacts, type PlacedServer, refusal, stayingEntries } from './facts.ts';
+import {
+  assertNone,
+  controllerObstaclesOf,
+  entryOf,
+  type InitFacts,
+  type PlacedServer,
+  refusal,
+  stayingEntries,
+} from './facts.ts';
 import { findPromotion, type Promotion } from './promotion.ts';
 
 /** Decides what `skep init` does. Pure, and based only on what exists now, so that a second run finishes the first. */
@@ -79,17 +87,18 @@ export function planInit(facts: InitFacts): InitPlan {
     spec?.managers.count ?? Math.max(1, manager.members.filter(({ role }) => role === 'manager').length);
   const addsManagers = replacement?.pending?.entry.pool === MANAGERS || (managerCount === 1 && newcomers.length >= 2);
   const promoted = addsManagers ? newcomers.slice(0, 2) : [];
-  const needs = { cluster: name, usesSops: false, usesGit: false };
+  const routes = routesIn(files ?? {}).filter(({ removedAt }) => removedAt === undefined);
   assertNone([
-    ...[...(files ? [] : [manager]), ...promoted].flatMap((server) =>
-      missingPrerequisites(server, { ...needs, hasStacks: !server.needsEngine }),
-    ),
+    ...[...(files ? [] : [manager]), ...promoted].flatMap((server) => controllerObstaclesOf(server, facts)),
     ...processorProblems(facts, promoted),
     ...newcomers
       .filter(({ role }) => role === 'manager')
-      .map((server) => `${server.name} is a manager, but is not in the spec: add it to spec.hosts.machines`),
+      .map((server) =>
+        routes.some((route) => route.name === server.name)
+          ? `${server.name} is a manager, and the controller already has it. Pull the spec from whoever added it`
+          : `${server.name} is a manager, but is not in the spec: add it to spec.hosts.machines`,
+      ),
   ]);
-  const routes = routesIn(files ?? {}).filter(({ removedAt }) => removedAt === undefined);
   const isUnsent = (server: CandidateServer): boolean =>
     routes.every(
       (route) => route.name !== server.name || (server.name === replacement?.name && !isRouteTo(server, route)),

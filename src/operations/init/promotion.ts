@@ -1,10 +1,9 @@
 import type { CandidateServer } from '../../install/managers/inspect-server.ts';
-import { missingPrerequisites } from '../../install/managers/prerequisites.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { excludesManagers } from '../../model/swarm/constraints.ts';
-import type { InitFacts } from './facts.ts';
+import { controllerObstaclesOf, type InitFacts } from './facts.ts';
 import { reasonTooOld } from './installed-controller.ts';
 
 /** Decides whether a cluster's third server can make three managers of one manager and one worker. Pure. */
@@ -56,12 +55,7 @@ export function findPromotion(facts: InitFacts, newcomers: readonly CandidateSer
     ...servers.flatMap((server) => [
       server.target !== manager.target &&
         `${server.name} has the processor ${server.processor}, but the controller's release is for ${manager.processor}`,
-      ...missingPrerequisites(server, {
-        cluster: name,
-        usesSops: false,
-        usesGit: false,
-        hasStacks: !server.needsEngine,
-      }),
+      ...controllerObstaclesOf(server, facts),
     ]),
   ].flatMap((obstacle) => obstacle || []);
   return { worker, pool: pool.name, newcomer: newcomer.name, obstacles };

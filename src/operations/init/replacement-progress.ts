@@ -9,7 +9,7 @@ interface ReplacementTarget {
 }
 
 /** The hold that retains the lost server's node until its data is restored or given up. */
-export const dataHoldOf = ({ holds }: ClusterStatus, lost: string) =>
+const dataHoldOf = ({ holds }: ClusterStatus, lost: string) =>
   holds.find(({ reason, machine }) => reason === 'LocalDataHeld' && machine === lost);
 
 /**

@@ -30,6 +30,8 @@ interface FakeServer {
   failure?: UnreachableCause['kind'];
   /** The addresses that skep's firewall rules admit there. */
   admits?: readonly string[];
+  /** A program that it lacks. */
+  missing?: string;
 }
 
 export const aBareServer = (n: number, over: Partial<FakeServer> = {}): FakeServer => ({
@@ -115,7 +117,8 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
   ];
   const scripts: Partial<Record<ScriptName, (server: FakeServer) => readonly string[]>> = {
     report,
-    survey: ({ address, role, key, processor }) => [
+    survey: ({ address, role, key, processor, missing }) => [
+      ...(missing ? [`missing=${missing}`] : []),
       `user=root\nconnection=10.0.0.200 1 ${address} 22\nrole=${role}\nhostKey=${key}\nprocessor=${processor}`,
       'root=yes\nlibc=glibc 2.36\nsystemd=yes\ndockerClient=Docker version 29.8.1',
     ],
