@@ -78,6 +78,12 @@ describe('a dead manager whose entry is exchanged', () => {
     expect(result.status?.holds[0]?.release).toContain('in your firewall');
   });
 
+  it('rejoins with its data if its partition heals before any restore, and is then advised to move', async () => {
+    const result = await run(specOf('s1'), { ...lost, 240: { kind: 'cut', ...s1, ms: 150_000 }, 270: exchange });
+    expect(result).toMatchObject({ holds: ['LocalDataHeld: replace s1'], managers, databaseOn: ['s1'] });
+    expect(result.status?.holds[0]?.nextSteps?.[0]?.command).toMatch(/^skep move alpha shop_db s[234]$/);
+  });
+
   it('is still held for a volume that the restored dump does not contain', async () => {
     const targets = { db: '/var/lib/postgresql/data', exports: '/exports' };
     const volumes = Object.entries(targets).map(([source, target]) => ({ type: 'volume', source, target }));
@@ -125,6 +131,19 @@ describe('a manager whose entry is exchanged during its reboot', () => {
     const result = await run(patient(specOf('s1 s2 s3', ...stateless)), patient(events));
     expect(changesOf(result.trace, 'restart-machine')).not.toEqual([]);
     expect(result).toMatchObject({ holds: [], phase: 'Ready', managers: ['s2', 's3', 's4'] });
+  });
+
+  it('is not awaited if it was lost in that reboot, and the advised command ends the hold', async () => {
+    const stateless = ['', {}, { volumes: [] }] as const;
+    const result = await run(specOf('s1 s2 s3', ...stateless), {
+      40: { kind: 'reboots', roll: 0.3, how: 'never', ms: 800_000 },
+      50: { kind: 'reboot', roll: 0.3 },
+      90: edit('s1 s3 s4', ...stateless),
+      700: { kind: 'retry' },
+    });
+    const holds = reconcileEntriesOf(result.trace).flatMap(({ plan }) => plan.holds);
+    expect(holds.at(-1)?.nextSteps).toMatchObject([{ command: SKEP.retry('alpha', 'reboot') }]);
+    expect(result).toMatchObject({ holds: [], phase: 'Ready', managers: ['s1', 's3', 's4'] });
   });
 });
 

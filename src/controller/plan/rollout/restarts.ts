@@ -379,12 +379,16 @@ const failedHold = ({ record }: Situation, { machine }: Restart, reason: string,
   ),
 });
 
-const unreachableAfterRebootHold = ({ record }: Situation, { machine, at: requestedAt }: Restart): Hold => ({
-  reason: 'CanaryFailed',
-  what: 'restart other servers',
-  why: `${machine} was rebooted at ${formatUtcTime(requestedAt)} and is unreachable`,
-  ...clearedBy(
-    "check the server's console",
-    commandStep('wait until it is back, or continue without it: ', SKEP.retry(record.cluster, 'reboot')),
-  ),
-});
+/** The hold outlasts the server's replacement, because the cause, such as a new kernel, may affect the other servers too. */
+function unreachableAfterRebootHold({ record, desired }: Situation, { machine, at: requestedAt }: Restart): Hold {
+  const retry = SKEP.retry(record.cluster, 'reboot');
+  const isUndeclared = desired.spec.spec.hosts?.machines.every(({ name }) => name !== machine);
+  return {
+    reason: 'CanaryFailed',
+    what: 'restart other servers',
+    why: `${machine} was rebooted at ${formatUtcTime(requestedAt)} and is unreachable`,
+    ...(isUndeclared
+      ? clearedBy(commandStep('its entry was removed, so if the other servers can boot, continue: ', retry))
+      : clearedBy("check the server's console", commandStep('wait until it is back, or continue without it: ', retry))),
+  };
+}
