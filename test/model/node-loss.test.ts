@@ -41,9 +41,14 @@ describe('the failure of a node', () => {
   it('is not called harmless while a service with data has no node', () => {
     const swarm = swarmWith({});
     const withDatabase = (replicas: number) =>
-      nodeLossesOf({ ...swarm, services: [...swarm.services, aService('db', { ...PINNED, replicas })] });
+      nodeLossesOf({ ...swarm, services: [...swarm.services, aService('db', { localData: ['files'], replicas })] });
     expect([withDatabase(1), withDatabase(0)]).toEqual([undefined, []]);
   });
+
+  it('still costs a pinned service that is stopped, as for a backup, a move or a restore', () =>
+    expect(nodeLossesOf(swarmWith({ ...PINNED, replicas: 0 }, []))).toEqual([
+      { node: 's1', services: [{ name: 'web', reason: 'Data' }] },
+    ]));
 
   it('is not reported for a single node', () =>
     expect(nodeLossesOf(swarmWith(PINNED, ['s1'], MANAGERS.slice(0, 1)))).toBeUndefined());

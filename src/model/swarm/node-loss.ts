@@ -1,4 +1,5 @@
 import { userOf } from '../data/data-users.ts';
+import { pinnedNodeFromConstraints } from '../policy/pinned-node.ts';
 import type { NodeLoss } from '../status/node-loss-status.ts';
 import type { VolumeStatus } from '../status/volume-status.ts';
 import { meetsConstraints } from './constraints.ts';
@@ -18,6 +19,12 @@ export function nodeLossesOf(swarm: SwarmView, volumes?: readonly VolumeStatus[]
   for (const { serviceId, nodeId, desired } of tasks) {
     const member = nodeId !== null && desired === 'running' && live.get(nodeId);
     if (member) hosts.set(serviceId, (hosts.get(serviceId) ?? new Set<Member>()).add(member));
+  }
+  // A backup, a move or a restore stops a service, whose data still depends on its node.
+  for (const service of services) {
+    const pin = service.replicas === 0 && localDataOf(service).length > 0 ? pinnedNodeFromConstraints(service) : null;
+    const member = pin === null ? undefined : [...live.values()].find(({ hostname }) => hostname === pin);
+    if (member) hosts.set(service.id, new Set([member]));
   }
   if (members.length < 2 || hosts.size === 0) return undefined;
 
