@@ -52,6 +52,16 @@ describe('the notices about exposure', () => {
   it('print a firewall command that admits the declared servers which have yet to join', () =>
     expect(all()[0]?.cure).toContain('203.0.113.3'));
 
+  it('neither admit a lost server whose entry is gone, nor advise a command there', () => {
+    const lost = aMember('s0', { state: 'down', address: '203.0.113.9', labels: { 'skep.pool': 'managers' } });
+    const noticesFor = (...openServers: (typeof lost.id)[]) =>
+      exposureNotices(hostsAt('203.0.113'), aSwarm({ members: [lost, member] }), { ...probed, openServers }).filter(
+        ({ kind }) => kind === 'SwarmPortsOpen',
+      );
+    expect(noticesFor(lost.id)).toEqual([]);
+    expect(noticesFor(lost.id, member.id)[0]?.cure).not.toContain('203.0.113.9');
+  });
+
   it.each([
     ['203.0.113.3', []],
     ['203.0.113.9', ['SwarmPortsOpen']],

@@ -4,6 +4,7 @@ import { commandStep, remediedBy } from '../diagnosis.ts';
 import { formatList } from '../network/detect-faults.ts';
 import { serviceSubject } from '../problems/subject.ts';
 import type { Notice } from '../status/status.ts';
+import { LABEL } from '../swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
 import { exposureMuteOf, isExposureMuted } from './mutes.ts';
 import { type ExposedPort, isDatabasePort, isOpenDatabase, reachOf, type StackExposure } from './port-reach.ts';
@@ -77,9 +78,15 @@ function swarmPortNotices(
   { members, init }: SwarmView,
   { openServers, admitted = {} }: SwarmExposure,
 ): readonly Notice[] {
+  const declared = spec.hosts?.machines ?? [];
+  // A lost server remains a node until its data is restored, and its address may have another owner by now.
+  const staying = members.filter(
+    ({ state, labels, hostname }) =>
+      state !== 'down' || !(LABEL.pool in labels) || declared.some(({ name }) => name === hostname),
+  );
   // Rules without a declared server, such as a new or a spare one, would block its join.
-  const addresses = [...new Set([...members, ...(spec.hosts?.machines ?? [])].flatMap(({ address }) => address ?? []))];
-  const names = members
+  const addresses = [...new Set([...staying, ...declared].flatMap(({ address }) => address ?? []))];
+  const names = staying
     .filter(({ id }) => openServers.includes(id) && !admitted[id]?.every((source) => addresses.includes(source)))
     .map(({ hostname }) => hostname);
   if (names.length === 0) return [];
