@@ -7,6 +7,7 @@ import { detectNetworkFaults } from '../../../src/model/network/detect-faults.ts
 import type { Provider } from '../../../src/providers/provider.ts';
 import { askedAll, idOf, SHOP, someNetworks } from '../../support/network/networks.ts';
 import { aSwarmInspection } from '../../support/network/swarm-inspections.ts';
+import { aService, aTask } from '../../support/planner/builders.ts';
 import { createCliHarness } from '../support/cli-context.ts';
 import { aHost, anEngine, anExam } from '../support/host-exam.ts';
 import { put } from '../support/status-builder.ts';
@@ -185,6 +186,15 @@ describe('skep doctor with a swarm', () => {
     expect(harness.stdout.text()).toMatch(
       /No problems found\.\nTo manage this swarm \(asks first\): {2}skep adopt root@m1 --name prod/,
     );
+  });
+
+  it('names a node that is a single point of failure, and still exits 0', async () => {
+    const { swarm } = aSwarmInspection();
+    const services = [aService('db', { localData: ['pg'], constraints: ['node.hostname==w1'] })];
+    const tasks = [aTask('db', idOf('w1'))];
+    const harness = await createCliHarness(provider(aSwarmInspection({ swarm: { ...swarm, services, tasks } })));
+    expect(await harness.run('doctor', 'm1')).toBe(0);
+    expect(harness.stdout.text()).toContain('w1 is a single point of failure for db');
   });
 
   it('shows each problem with its symptom and remediation, and exits 1', async () => {
