@@ -19,7 +19,8 @@ export function workloadsByNode(swarm: SwarmView): ReadonlyMap<string, NodeWorkl
     if (state !== 'running' || nodeId === null) continue;
     const counts = services.get(nodeId) ?? {};
     const name = names.get(serviceId) ?? serviceId;
-    services.set(nodeId, { ...counts, [name]: (counts[name] ?? 0) + 1 });
+    counts[name] = (counts[name] ?? 0) + 1;
+    services.set(nodeId, counts);
   }
   return new Map(
     capacitiesOf(swarm.members, swarm).map(({ member, free }) => {

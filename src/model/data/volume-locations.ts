@@ -1,13 +1,14 @@
 import type { NodeId } from '../ids.ts';
 import { hasSharedBinds, type LocalDataItem } from '../swarm/local-data-item.ts';
+import { tasksOfService } from '../swarm/service-tasks.ts';
 import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
 import { copiesUsedBy, isBind, nodesOfCopies, type VolumeCopy } from './volumes.ts';
 
 /** Host names of the nodes that run a task of the service, sorted. */
 export function nodesRunning({ id }: Pick<ServiceView, 'id'>, { tasks, members }: SwarmView): readonly string[] {
   const ids = new Set(
-    tasks.flatMap(({ serviceId, desired, state, nodeId }) =>
-      serviceId === id && desired === 'running' && state === 'running' ? [nodeId] : [],
+    tasksOfService(id, { tasks }).flatMap(({ desired, state, nodeId }) =>
+      desired === 'running' && state === 'running' ? [nodeId] : [],
     ),
   );
   return [...new Set(members.flatMap((member) => (ids.has(member.id) ? member.hostname : [])))].sort();

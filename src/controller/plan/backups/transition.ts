@@ -1,3 +1,5 @@
+import { groupedBy } from '../../../base/grouped-by.ts';
+import { memoizeByIdentity } from '../../../base/memoize.ts';
 import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
@@ -35,8 +37,10 @@ export interface Transition {
 
 export const BACKUPS_REMOVED = 'spec.backups was removed from the cluster spec';
 
+const servicesByName = memoizeByIdentity((services: SwarmView['services']) => groupedBy(services, ({ name }) => name));
+
 export const serviceNamed = (name: string, { services }: SwarmView): ServiceView | undefined =>
-  services.find((service) => service.name === name);
+  servicesByName(services).get(name)?.[0];
 
 /** The step that updates a service's pin, replicas or database setup, at its observed version. */
 export const placeStep = ({ id, name, version }: ServiceView, placement: Placement, why: string): Step => ({

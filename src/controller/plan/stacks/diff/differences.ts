@@ -1,3 +1,5 @@
+import { groupedBy } from '../../../../base/grouped-by.ts';
+import { memoizeByIdentity } from '../../../../base/memoize.ts';
 import { type DataUser, declaredUserOf, userOf } from '../../../../model/data/data-users.ts';
 import { normalizeImage } from '../../../../model/image-reference.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
@@ -27,8 +29,12 @@ interface ChangedService {
   readonly exists: boolean;
 }
 
+const servicesByStack = memoizeByIdentity((services: SwarmView['services']) =>
+  groupedBy(services, ({ labels }) => labels[STACK_LABEL]),
+);
+
 export const servicesOf = (stack: string, { services }: SwarmView): readonly ServiceView[] =>
-  services.filter(({ labels }) => labels[STACK_LABEL] === stack);
+  servicesByStack(services).get(stack) ?? [];
 
 /** The stacks of the spec whose files are usable. */
 export const declaredStacksOf = (situation: LiveSituation): readonly StackSituation[] =>

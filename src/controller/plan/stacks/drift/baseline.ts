@@ -1,3 +1,4 @@
+import { createRecentResults } from '../../../../base/memoize.ts';
 import { SKEP } from '../../../../model/commands.ts';
 import { commandStep } from '../../../../model/diagnosis.ts';
 import {
@@ -34,10 +35,14 @@ type Baseline = Pick<StackRecord, 'services' | 'verified' | 'mismatches'>;
 
 const specHashOf = ({ deployment }: ServiceView): string => deployment?.specHash ?? '';
 
+/** Each plan asks for the image of every service. */
+const imageDigests = createRecentResults<string>(1_000);
+
 /** The baseline entry of a service that is not verified yet. It only identifies the declared image, by its hash. */
-const unverifiedEntry = (declared: DesiredService, stack: StackSituation): VerifiedService => ({
-  of: digestOf(declaredImage(declared, stack)),
-});
+const unverifiedEntry = (declared: DesiredService, stack: StackSituation): VerifiedService => {
+  const image = declaredImage(declared, stack);
+  return { of: imageDigests(image, () => digestOf(image)) };
+};
 
 /** The baseline entry of a service that matches its files, with the image digest and networks that Docker resolved. */
 function verifiedEntry(declared: DesiredService, { deployment }: ServiceView, stack: StackSituation): VerifiedService {

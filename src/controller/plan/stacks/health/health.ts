@@ -8,6 +8,7 @@ import { isDestroyed, restoreStep, sinceDestroyed, startEmptyStep } from '../../
 import { PULL_DENIED, REGISTRY_UNREACHABLE, TAG_MISSING } from '../../../../model/service/image-errors.ts';
 import { restingReplicasOf } from '../../../../model/service/recycling.ts';
 import { SHIPPED_IMAGE_HOST } from '../../../../model/shipped-images.ts';
+import { tasksOfService } from '../../../../model/swarm/service-tasks.ts';
 import type { ServiceView, SwarmView, TaskView } from '../../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, isJob, occupiesNode } from '../../drains/placement.ts';
 import type { LiveSituation } from '../../situation.ts';
@@ -194,12 +195,13 @@ export const needsForceUpdate = (service: ServiceView, { tasks }: SwarmView): bo
  */
 export function taskCountsOf(
   services: readonly ServiceView[],
-  { tasks }: SwarmView,
+  swarm: SwarmView,
 ): { running: number; declared: number } {
   let running = 0;
   let declared = 0;
   for (const service of services) {
-    const desiredTasks = tasks.filter((task) => task.serviceId === service.id && task.desired === 'running');
+    const tasks = tasksOfService(service.id, swarm);
+    const desiredTasks = tasks.filter((task) => task.desired === 'running');
     const runningCount = desiredTasks.filter((task) => task.state === 'running').length;
     if (isJob(service)) {
       declared += desiredTasks.length;
@@ -207,7 +209,7 @@ export function taskCountsOf(
       continue;
     }
     const { done = 0, givenUp = 0 } = service.deployment ?? {};
-    const restarting = tasks.filter((task) => task.serviceId === service.id && task.desired === 'ready').length;
+    const restarting = tasks.filter((task) => task.desired === 'ready').length;
     const replicas = service.replicas === null ? desiredTasks.length + restarting + givenUp : service.replicas - done;
     const count = Math.max(0, replicas - restingReplicasOf(service));
     declared += count;
