@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { createRecentResults } from '../base/memoize.ts';
 import { fail, ok, type Result } from '../base/result.ts';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import { specHashOf } from './desired.ts';
@@ -17,9 +18,16 @@ const recordHeaderSchema = z.object({ format: z.number(), writer: z.string() });
  * @param stored JSON text, or its parsed value
  */
 export function readRecord(cluster: ClusterName, stored: unknown): Result<ClusterRecord, Problem> {
+  if (typeof stored !== 'string') return parseRecord(cluster, stored);
+  return recentRecords(`${cluster} ${stored}`, () => parseRecord(cluster, parseJson(stored)));
+}
+
+/** Each reconciliation on servers reads the record and its copies, which usually have the text of the last read. */
+const recentRecords = createRecentResults<Result<ClusterRecord, Problem>>(4);
+
+function parseRecord(cluster: ClusterName, value: unknown): Result<ClusterRecord, Problem> {
   const unreadable = (detail: string) =>
     fail<Problem>({ kind: 'unreadable', what: `the cluster record of ${cluster}`, detail });
-  const value = typeof stored === 'string' ? parseJson(stored) : stored;
   const header = recordHeaderSchema.safeParse(value);
   if (!header.success) return unreadable('it is not a skep cluster record');
   const { format, writer } = header.data;

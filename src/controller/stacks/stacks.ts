@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { mapLimit } from '../../base/concurrency.ts';
 import { createGate } from '../../base/gate.ts';
 import { createHints } from '../../base/hints.ts';
+import { memoizeByIdentity } from '../../base/memoize.ts';
 import { fail, ok } from '../../base/result.ts';
 import type { RunProgram } from '../../base/run-program.ts';
 import { rollbackGapsIn } from '../../compose/failed-releases.ts';
@@ -11,8 +12,9 @@ import { createRenderer, describeStackError, type RenderedStack, type Renderer }
 import type { ReleaseRendering } from '../../compose/render-release.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
 import { stackExposureOf } from '../../compose/stack-exposure.ts';
-import { desiredFrom } from '../../compose/stack-file.ts';
+import { desiredFrom, type StackFile } from '../../compose/stack-file.ts';
 import { withoutClient } from '../../compose/without-client.ts';
+import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { withName } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
@@ -95,6 +97,14 @@ interface RunningStackWork {
   readonly stop: AbortController;
   readonly finished: Promise<void>;
 }
+
+/** These change only with the stack's entry and its rendering, and each reconciliation needs them for every stack. */
+const findingsOf = memoizeByIdentity((entry: StackDeclaration) =>
+  memoizeByIdentity((file: StackFile) => ({
+    exposure: stackExposureOf(entry.name, file),
+    rollbackGaps: rollbackGapsIn(entry, file),
+  })),
+);
 
 export function createStacks(options: StacksOptions): StackDeployer {
   const { specs, state, env, run, renderer, followed, checkFile, scratch } = options;
@@ -258,8 +268,7 @@ export function createStacks(options: StacksOptions): StackDeployer {
       updateGaps,
       ...(rendered?.ok &&
         entry && {
-          exposure: stackExposureOf(name, rendered.value.file),
-          rollbackGaps: rollbackGapsIn(entry, rendered.value.file),
+          ...findingsOf(entry)(rendered.value.file),
           versions: versionsOf(ref, name, rendered.value, recorded[name]),
         }),
       ...(declared && { specs: declared }),

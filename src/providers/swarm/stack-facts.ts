@@ -1,3 +1,5 @@
+import { groupedBy } from '../../base/grouped-by.ts';
+import { createRecentResults } from '../../base/memoize.ts';
 import { oneLine } from '../../docker/problems.ts';
 import { redactTaskError } from '../../docker/redact-values.ts';
 import { canonicalJson, sha256 } from '../../model/hash.ts';
@@ -32,9 +34,10 @@ export const monitorMsOf = ({ UpdateConfig }: ApiServiceSpec): number =>
 
 /** Returns the IDs of the services whose exited tasks are needed to explain why they differ from their spec. */
 export function degradedServiceIds(services: readonly ApiService[], tasks: readonly ApiTask[]): readonly string[] {
+  const tasksByService = groupedBy(tasks, ({ ServiceID }) => ServiceID);
   const isUnderReplicated = (service: ApiService): boolean => {
     const { ID, Spec } = service;
-    const serviceTasks = tasks.filter(({ ServiceID }) => ServiceID === ID);
+    const serviceTasks = tasksByService.get(ID) ?? [];
     const { Mode } = Spec;
     if (isScheduled(Spec.Labels ?? {})) return true;
     // A global job may have completed on some nodes, and failed on others.
@@ -43,7 +46,7 @@ export function degradedServiceIds(services: readonly ApiService[], tasks: reado
     if (isJob(Spec)) return serviceTasks.some(({ Status }) => Status.State !== 'complete');
     // If a task may exit permanently, no desired task remains to show that it is missing.
     if (Mode.Global && (mayExitPermanently(Spec) || serviceTasks.length === 0)) return true;
-    return runningOf(ID, tasks).length < (Mode.Global ? serviceTasks.length : (Mode.Replicated?.Replicas ?? 0));
+    return runningOf(ID, serviceTasks).length < (Mode.Global ? serviceTasks.length : (Mode.Replicated?.Replicas ?? 0));
   };
   return services
     .filter((service) => (isStackService(service) && haltedUpdateOf(service) !== null) || isUnderReplicated(service))
@@ -93,12 +96,7 @@ export function stackFactsOf(
   const job = jobFactsOf(service, serviceTasks, now);
   const run = runFactsOf(service, serviceTasks);
   return {
-    specHash: specHashOf(withoutStopFirst(service.Spec)),
-    spec: {
-      fields: specFieldsOf(withoutStopFirst(service.Spec)),
-      digest: splitImage(service.Spec.TaskTemplate?.ContainerSpec?.Image ?? '').digest ?? '',
-      networks: digestOf((service.Spec.TaskTemplate?.Networks ?? []).map(({ Target }) => Target).sort()),
-    },
+    ...specFactsOf(service.Spec),
     monitorMs: monitorMsOf(service.Spec),
     startedAt: started.length > 0 ? Math.max(...started) : null,
     ...(haltState && { stopped: haltState }),
@@ -110,6 +108,22 @@ export function stackFactsOf(
     ...(job?.isService && { forcedUpdates: service.Spec.TaskTemplate?.ForceUpdate ?? 0 }),
   };
 }
+
+type SpecFacts = Pick<StackFacts, 'specHash' | 'spec'>;
+
+/** Each entry takes about a kilobyte. The key is a hash, because a spec has the service's variables. */
+const recentSpecFacts = createRecentResults<SpecFacts>(2_000);
+
+/** Comparing a spec takes a hash for each field, and most specs are the same in each observation. */
+const specFactsOf = (spec: ApiServiceSpec): SpecFacts =>
+  recentSpecFacts(sha256(JSON.stringify(spec)), () => ({
+    specHash: specHashOf(withoutStopFirst(spec)),
+    spec: {
+      fields: specFieldsOf(withoutStopFirst(spec)),
+      digest: splitImage(spec.TaskTemplate?.ContainerSpec?.Image ?? '').digest ?? '',
+      networks: digestOf((spec.TaskTemplate?.Networks ?? []).map(({ Target }) => Target).sort()),
+    },
+  }));
 
 /** What the exited tasks among all those of a stack's service show. */
 export function exitFactsOf(

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { groupedBy } from '../../base/grouped-by.ts';
 import { hedge } from '../../base/hedge.ts';
 import { withTimeout } from '../../base/limit.ts';
 import { fail, ok } from '../../base/result.ts';
@@ -180,21 +181,23 @@ async function readSwarmView(
     readFailingChecks?.(services, desired, signal),
   ]);
   const failures = failuresOf(degraded, health);
+  const desiredByService = groupedBy(desired, ({ ServiceID }) => ServiceID);
   const views = services.map((service) => {
+    const own = desiredByService.get(service.ID) ?? [];
     const view = {
       ...parseService(service),
-      ...runningImagesOf(service, desired),
+      ...runningImagesOf(service, own),
       ...failures.get(service.ID),
       ...(hanging?.has(service.ID) && { isHanging: true as const }),
     };
-    const deployment = stackFactsOf(service, desired, exited, schedulableNodes, health, now);
+    const deployment = stackFactsOf(service, own, exited, schedulableNodes, health, now);
     const exits = unsettled.has(service.ID) && {
       ...crashesOf(service, history, health, now),
       ...recyclingFactsOf(service, degraded.tasks, health, now),
     };
     if (deployment)
-      return { ...view, deployment: { ...deployment, ...exits, ...updateFactsOf(service, desired, readPorts) } };
-    return { ...view, ...exitedReplicasOf(service, [...desired, ...exited], schedulableNodes) };
+      return { ...view, deployment: { ...deployment, ...exits, ...updateFactsOf(service, own, readPorts) } };
+    return { ...view, ...exitedReplicasOf(service, [...own, ...exited], schedulableNodes) };
   });
   const stateBytes = await stateSizeOf(engine, { nodes, services, tasks: desired }, signal);
   const withoutNetworks = nodesWithoutNetworks(desired, exited);
