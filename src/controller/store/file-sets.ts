@@ -1,5 +1,6 @@
 import { mkdir, open, readdir, readFile, readlink, rename, rm, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { mapLimit } from '../../base/concurrency.ts';
 import { writeAtomic } from '../../base/write-atomic.ts';
 import {
   type FileSet,
@@ -24,6 +25,8 @@ export interface FileSetStore {
 }
 
 const CURRENT = 'current';
+/** Each release unpacks the files of all stacks. The file system commits concurrent writes together. */
+const MAX_PARALLEL_WRITES = 8;
 
 /** Stores each set as `ID.json`. The symlink `current` points to the directory `ID`, into which a set is unpacked. */
 export async function openFileSets(directory: string): Promise<FileSetStore> {
@@ -70,11 +73,11 @@ export async function openFileSets(directory: string): Promise<FileSetStore> {
       if (active && fileSetId(active) === id) return;
       await rm(pathOf(id), { recursive: true, force: true });
       await mkdir(pathOf(id), { mode: 0o700 });
-      for (const [path, content] of Object.entries(filesOf(set))) {
+      await mapLimit(Object.entries(filesOf(set)), MAX_PARALLEL_WRITES, async ([path, content]) => {
         const target = join(pathOf(id), path);
         await mkdir(dirname(target), { recursive: true, mode: 0o700 });
         await writeDurably(target, Buffer.from(content, 'base64'));
-      }
+      });
       const link = pathOf(`${CURRENT}.tmp`);
       await rm(link, { force: true });
       await symlink(id, link);
