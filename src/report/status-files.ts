@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { mapLimit } from '../base/concurrency.ts';
 import type { ControllerFile, SourceFile } from '../model/status/fleet-status.ts';
 import { isStatusFile } from '../model/status/is-status-file.ts';
+import { parseStatusText } from '../model/status/parse-status.ts';
 import type { StatusFile } from '../model/status/status.ts';
 
 /** The contents of the status directory. Reading it needs no controller. */
@@ -57,13 +58,13 @@ export async function readController(statusDir: string): Promise<ControllerFile 
 
 /** Null if there is no valid status file. */
 export async function readStatus(statusDir: string, name: string): Promise<StatusFile | null> {
-  const result = await readJson(join(statusDir, `${name}.json`));
+  const result = await readJson(join(statusDir, `${name}.json`), parseStatusText);
   return result !== null && isStatusFile(result.value) ? result.value : null;
 }
 
 /** Any file that holds a status, e.g. one saved from another machine. */
 export async function readStatusFile(path: string): Promise<StatusFile | { readonly why: string }> {
-  const result = await readJson(path);
+  const result = await readJson(path, parseStatusText);
   if (result === null) return { why: 'file not found' };
   return isStatusFile(result.value) ? result.value : { why: result.why ?? 'not a skep/v1alpha1 status file' };
 }
@@ -83,7 +84,10 @@ async function namesIn(dir: string): Promise<string[] | { readonly why: string }
   }
 }
 
-async function readJson(path: string): Promise<{ readonly value: unknown; readonly why: string | null } | null> {
+async function readJson(
+  path: string,
+  parse: (text: string) => unknown = JSON.parse,
+): Promise<{ readonly value: unknown; readonly why: string | null } | null> {
   let text: string;
   try {
     text = await readFile(path, 'utf8');
@@ -92,7 +96,7 @@ async function readJson(path: string): Promise<{ readonly value: unknown; readon
     return code === 'ENOENT' ? null : { value: null, why: code ?? String(error) };
   }
   try {
-    return { value: JSON.parse(text), why: null };
+    return { value: parse(text), why: null };
   } catch {
     return { value: null, why: 'not valid JSON' };
   }

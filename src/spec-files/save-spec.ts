@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { badInput, CliError } from '../base/exit.ts';
 import { replaceFile } from '../base/replace-file.ts';
-import { parseFile } from '../model/cluster-spec/parse.ts';
 import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
 import { specText } from '../model/cluster-spec/text.ts';
+import { parseSpecText } from './parse-spec-text.ts';
 import { formatValidationErrors } from './spec-files.ts';
 
 export interface SaveSpecOptions {
@@ -35,7 +35,7 @@ export async function assertSpecUnchanged(path: string, shown: string, before: s
 
 /** Parses the text of a file and returns the spec of cluster `name`. Throws if it is invalid. */
 export function checkSpec(shown: string, text: string, name: string): ClusterSpec {
-  const { documents, errors: fileErrors } = parseFile(shown, text);
+  const { documents, errors: fileErrors } = parseSpecText(shown, text);
   const matching = documents.filter((document) => document.name === name);
   // The parser reports an invalid name as null, so consider unnamed documents too.
   const relevant = matching.length > 0 ? matching : documents.filter((document) => document.name === null);

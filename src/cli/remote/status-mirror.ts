@@ -7,6 +7,7 @@ import { writeAtomic } from '../../base/write-atomic.ts';
 import { ignoreState } from '../../controller/store/ignore-in-git.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
+import { parseStatusText } from '../../model/status/parse-status.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
@@ -125,7 +126,7 @@ async function mirror(
     // A controller that stopped here continues with its own files.
     if (cluster === null && (await readController(paths.status))) return;
     await replaceFile(join(paths.status, file), status);
-    const controller = (JSON.parse(status) as StatusFile).status.controller;
+    const controller = (parseStatusText(status) as StatusFile).status.controller;
     if (!controller || cluster === null) return;
     await replaceFile(mirroredFromFile(cluster, paths), controller.id);
     ignoreState(paths);

@@ -6,6 +6,7 @@ import { controllerStack, runsOnInstance, tableOf } from '../../model/aws-contro
 import { withName } from '../../model/commands.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
+import { parseStatusText } from '../../model/status/parse-status.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive } from '../../report/status-files.ts';
@@ -128,7 +129,7 @@ export const tableSource = (shared: TableStateAccess, table: string): StatusSour
 /** Until a new leader has reconciled the cluster, its status is the predecessor's, which names the wrong leader. */
 function withCurrentLeader(cluster: string, { files, report }: ManagerCopy): ManagerCopy['files'] {
   const name = `${cluster}.json`;
-  const file = parseJson({ parse: (value) => value as StatusFile }, files[name] ?? '');
+  const file = parseJson({ parse: (value) => value as StatusFile }, files[name] ?? '', parseStatusText);
   const listed = file?.status.controllers;
   const leader = report?.leader ?? null;
   if (!file || !listed || (listed.find(({ role }) => role === 'leader')?.node ?? null) === leader) return files;

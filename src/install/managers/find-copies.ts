@@ -7,6 +7,7 @@ import { ON_SERVER, SKEP, withName } from '../../model/commands.ts';
 import { preferredHostKey } from '../../model/hosts/host-key.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { type CopyReport, copyReportSchema } from '../../model/installed/copy-report.ts';
+import { parseStatusText } from '../../model/status/parse-status.ts';
 import { decodeFile } from '../../spec-files/delivery/cluster-files.ts';
 import { readFileSet } from './manager-files.ts';
 import { routesIn } from './routes.ts';
@@ -71,7 +72,7 @@ async function readCopy(
   const report = response ? { ...response.value, at: now } : parseJson(reportFileSchema, files[REPORT_FILE] ?? '');
   if (report !== null && report.cluster !== access.cluster) return null;
   const isRunning = report !== null && value('active') === 'yes' && now - report.at < MAX_REPORT_AGE_MS;
-  const statusTerm = parseJson(statusTermSchema, files[status] ?? '')?.status.controller.term;
+  const statusTerm = parseJson(statusTermSchema, files[status] ?? '', parseStatusText)?.status.controller.term;
   return {
     machine,
     report: isRunning ? report : null,

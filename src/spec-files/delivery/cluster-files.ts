@@ -4,9 +4,9 @@ import { badInput } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
 import { diskEntries, memoryEntries, type ReadEntry, withFallback } from '../../compose/project/entries.ts';
 import { isSopsEncrypted } from '../../compose/sops.ts';
-import { parseFile } from '../../model/cluster-spec/parse.ts';
 import type { Files } from '../../model/installed/file-set.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
+import { parseSpecText } from '../parse-spec-text.ts';
 import { composeFilesOf, referencedFilesOf } from '../secret-files.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 import { documentSpans } from '../yaml-edit/yaml-text.ts';
@@ -85,7 +85,7 @@ export function specIn(files: Files, cluster: string, root: string): LocatedSpec
     const shown = specsPath(name);
     const text = /\.ya?ml$/i.test(name) ? decodeText(Buffer.from(content, 'base64')) : '';
     if (!text.includes('ClusterSpec')) continue;
-    const file = { path: join(root, shown), shown, text, ...parseFile(shown, text) };
+    const file = { path: join(root, shown), shown, text, ...parseSpecText(shown, text) };
     const document = file.documents.find((each) => each.name === cluster);
     if (document) return { file, document };
   }

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parseDocument, stringify } from 'yaml';
+import { createRecentResults } from '../../base/memoize.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import type { PathSegment } from './yaml-path.ts';
 import { yamlStyle } from './yaml-style.ts';
@@ -18,9 +19,14 @@ export const isMapping = (value: unknown): value is Readonly<Record<string, unkn
 
 const parse = (chunk: string) => parseDocument(chunk, { logLevel: 'error', uniqueKeys: false, merge: true });
 const spanOf = (text: string, name: string) => documentSpans(text).find((span) => span.name === name);
+/** A merge reads each of a few texts many times. */
+const recentValues = createRecentResults<unknown>(8);
 
 /** The document with this `metadata.name` as written, with its aliases resolved. Undefined if it is missing or is invalid YAML. */
-export function documentValueIn(text: string, name: string): unknown {
+export const documentValueIn = (text: string, name: string): unknown =>
+  recentValues(JSON.stringify([name, text]), () => readDocumentValue(text, name));
+
+function readDocumentValue(text: string, name: string): unknown {
   const span = spanOf(text, name);
   const document = span && parse(text.slice(span.start, span.end));
   try {

@@ -21,6 +21,7 @@ export interface FileHistory<T> {
 const MAX_VERSIONS = 100;
 /** A commit's date has whole seconds. */
 const DATE_PRECISION_MS = 1_000;
+const FULL_HASH = /^([0-9a-f]{40}|[0-9a-f]{64})$/;
 
 export function historyOf<T>(path: string, parse: (bytes: Buffer) => T | null, caller: Caller): FileHistory<T> {
   const real = realPathOf(path);
@@ -64,12 +65,22 @@ export function historyOf<T>(path: string, parse: (bytes: Buffer) => T | null, c
 export const specHistoryOf = ({ file, document }: LocatedSpec, caller: Caller): FileHistory<Parts> =>
   historyOf(file.path, (bytes) => partsIn(decodeText(bytes), document.name ?? ''), caller);
 
-/** Returns whether HEAD contains a commit. */
-export const ancestryOf = (directory: string, caller: Caller) =>
-  onceForEach(async (commit) => {
+/**
+ * Returns whether HEAD contains a commit.
+ * @param unlikely commits that are probably those of other repositories. One process finds all that the clone lacks
+ */
+export function ancestryOf(directory: string, caller: Caller, unlikely: readonly string[] = []) {
+  const batch = [...new Set(unlikely)].filter((commit) => FULL_HASH.test(commit));
+  let present: Promise<readonly string[] | null> | undefined;
+  return onceForEach(async (commit) => {
+    if (batch.length > 1 && batch.includes(commit)) {
+      present ??= gitLines(directory, ['rev-list', '--no-walk', '--ignore-missing', ...batch, '--'], caller);
+      if ((await present)?.includes(commit) === false) return false;
+    }
     const args = ['merge-base', '--is-ancestor', '--end-of-options', commit, 'HEAD'];
     return (await gitLines(directory, args, caller)) !== null;
   });
+}
 
 function onceForEach<T>(read: (key: string) => Promise<T>): (key: string) => Promise<T> {
   const results = new Map<string, Promise<T>>();

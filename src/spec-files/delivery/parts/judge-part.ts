@@ -51,7 +51,12 @@ export async function createJudge(
   const history = specHistoryOf(local, caller);
   // The file may have been renamed since it was sent.
   const sentHistory = remote.file.path === local.file.path ? history : specHistoryOf(remote, caller);
-  const isAncestor = ancestryOf(paths.specs, caller);
+  const unlisted = [...partsOf(remote).keys()].filter((part) => !partsOf(local).has(part));
+  const isAncestor = ancestryOf(
+    paths.specs,
+    caller,
+    unlisted.flatMap((part) => originOf(part).commit ?? []),
+  );
   const { ownerOf, senderOf } = await ownershipOf(releases, isAncestor, paths.specs, caller);
   // A runner may keep its state directory between the jobs of all branches.
   const isPipeline = caller.env.SKEP_PIPELINE === 'true';

@@ -1,5 +1,5 @@
-import { parseFile } from '../../../model/cluster-spec/parse.ts';
 import { canonicalJson, sha256 } from '../../../model/hash.ts';
+import { parseSpecText } from '../../parse-spec-text.ts';
 import type { LocatedSpec } from '../../spec-files.ts';
 import { documentValueIn, isMapping, patchText, rewriteText } from '../../yaml-edit/patch-text.ts';
 
@@ -63,7 +63,7 @@ export const removedStacks = (before: LocatedSpec | null, after: LocatedSpec | n
   [...partsOf(before).keys()].flatMap((part) => (partsOf(after).has(part) ? [] : (stackOf(part) ?? [])));
 
 export function withText({ file, document }: LocatedSpec, text: string): LocatedSpec {
-  const edited = { ...file, text, ...parseFile(file.shown, text) };
+  const edited = { ...file, text, ...parseSpecText(file.shown, text) };
   return { file: edited, document: edited.documents.find(({ name }) => name === document.name) ?? document };
 }
 
