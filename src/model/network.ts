@@ -293,6 +293,8 @@ export interface NetworkFault {
   readonly dataPort?: number;
   /** For `NameLost`: true if no server on the service's networks resolves any of its tasks. */
   readonly isLostToAll?: true;
+  /** For `NameLost`: the IDs of the service's running tasks at the time of the probe. */
+  readonly probedTasks?: readonly string[];
   /** The published TCP ports that the fault affects on `servers`. */
   readonly ports?: readonly number[];
   /** Remediations that depend on what the probe found. If omitted, `networkRemediationsOf` derives them. */

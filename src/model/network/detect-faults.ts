@@ -243,6 +243,7 @@ function dnsFaults(
         key: keyOf('NameLost', [id]),
         servers,
         service: { id, name },
+        probedTasks: tasks.map((task) => task.id).sort(),
         ...(isLostToAll(service, missing, swarm) && { isLostToAll: true as const }),
         saw:
           found === 0

@@ -156,6 +156,9 @@ function isRestartCandidate(
   const service = serviceOf(fault.service?.id, situation);
   // A fault that no probe confirms any more would otherwise restart the service every hour.
   if (fault.isUnheard) return false;
+  // A drain or a crash may have replaced the task that lacked its record. The next probe decides.
+  const isRunning = (id: string) => situation.swarm.tasks.some((task) => task.id === id && task.state === 'running');
+  if (fault.probedTasks?.some((id) => !isRunning(id))) return false;
   if (
     !service ||
     restarts.some((restart) => restart.service === service.id) ||

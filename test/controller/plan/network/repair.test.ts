@@ -47,6 +47,7 @@ describe('a service whose DNS record is missing', () => {
 
   it('is restarted once the restart is recorded, and no other service is', () => {
     expect(done(aShop(), api, lostName('a'))).toEqual(RESTARTED);
+    expect(done(aShop(), lostName('api', { probedTasks: [`api.${nodeOf(W2)}`] }))).toEqual(RESTARTED);
     expect(done(restarted(aShop(), 61, 'api', 'a', 'b'), api)).toEqual(RESTARTED);
     expect(done(restarted(aShop(), 5, 'a', 'b'), api)).toEqual(RESTARTED);
   });
@@ -70,6 +71,7 @@ describe('a service whose DNS record is missing', () => {
     ['the spec does not specify Mend', aShop({})],
     ['too few probes have confirmed the fault', aShop(), [lostName('api', { looks: 2 })]],
     ['its servers did not respond to the last probe', aShop(), [lostName('api', { isUnheard: true })]],
+    ['a task has been replaced since the last probe', aShop(), [lostName('api', { probedTasks: ['api.drained'] })]],
     ['it has local data', aShop(WITH_REPAIR, { api: { localData: ['data'] } })],
     ['its database is on an anonymous volume', aShop(WITH_REPAIR, { api: { volatileDirectory: '/var/lib/mysql' } })],
     ['it has skep.drain=wait', aShop(WITH_REPAIR, { api: { labels: { 'skep.drain': 'wait' } } })],
