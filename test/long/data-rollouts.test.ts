@@ -16,7 +16,7 @@ import {
 } from '../support/real-cluster/stateful-shop.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
-/** Each test continues the one before. */
+/** Each test of a group continues the one before. `aws-data-rollout` has the successful rollout of a single node. */
 
 const NAME = 'follow';
 /** No registry listens there, so a node uses the image that it has. */
@@ -34,7 +34,7 @@ async function importImage(tar: string, image: string, changes: readonly string[
   await site.cluster.engine.docker('import', ...supported.flatMap((change) => ['--change', change]), tar, image);
 }
 
-beforeAll(async () => {
+async function openSite(workers: number): Promise<void> {
   const spec = {
     health: { unhealthyAfter: '40s' },
     rollout: { settle: '2s', moveData: true },
@@ -43,7 +43,7 @@ beforeAll(async () => {
   const local = { capAdd: [...NODE_FLAGS.capAdd, 'SYS_PTRACE'] };
   site = await startBuiltCluster(
     NAME,
-    { managers: 1, workers: {}, local, spec },
+    { managers: 1, workers: workers > 0 ? { web: workers } : {}, local, spec },
     { builder: 'classic', nodes: 'classic' },
   );
   const { engine, workspace, controller } = site.cluster;
@@ -60,25 +60,46 @@ beforeAll(async () => {
   await engine.docker('run', '-d', '--name', 'store', '--network', network, RESTIC_IMAGE, ...serve);
   shop = await openStatefulShop({
     ...{ name: NAME, engine, specs: workspace.specs, parent: site.parent, postgres: POSTGRES, run },
+    ...(workers > 0 && { roles: { db: 'worker', web: 'manager' } }),
     backups: { to: `rest:http://${await addressOf(engine, 'store')}:8000/`, image: RESTIC_IMAGE },
     deliver: (text) => workspace.commit(`${NAME}.yaml`, text),
     status: async () => (await workspace.statusOf(NAME))?.status,
     containerOf: (node) => node,
   });
   await shop.commit({ 'local.preloadImages': [POSTGRES, RESTIC_IMAGE, CADDY], https: { image: CADDY } });
-  await shop.until('the node has the images', ({ phase }) => phase === 'Ready');
+  await shop.until('the nodes have the images', ({ phase }) => phase === 'Ready');
   await shop.start();
-}, 1_200_000);
+}
+
+async function closeSite(): Promise<void> {
+  shop?.close();
+  await site?.down();
+}
+
 afterEach(async ({ task }) => {
   if (task.result?.state === 'fail')
     console.log(site.cluster.controller.log(), (await site.skep('status', NAME)).output);
 });
-afterAll(async () => {
-  shop?.close();
-  await site?.down();
+
+describe('a rollout with moveData on three real nodes', { timeout: 1_800_000 }, () => {
+  beforeAll(() => openSite(2), 1_200_000);
+  afterAll(closeSite);
+
+  it('replaces every machine after one commit, and loses no acknowledged write', async () => {
+    const { nodes } = await shop.until('the cluster is Healthy', isHealthy);
+    await shop.commit({ 'engine.config.max-download-attempts': 6 });
+    await shop.expectReplaced(nodes);
+    await shop.expectAllWrites();
+    expect([...shop.holds.keys()]).toEqual([]);
+    const containers = await site.cluster.nodes();
+    expect(nodes.filter(({ name }) => containers.includes(name))).toEqual([]);
+  });
 });
 
-describe('a rollout with moveData on real engines', { timeout: 1_800_000 }, () => {
+describe('a rollout with moveData that fails on one real node', { timeout: 1_800_000 }, () => {
+  beforeAll(() => openSite(0), 1_200_000);
+  afterAll(closeSite);
+
   it('keeps the only node if the controller is killed during the final copy, and PostgreSQL cannot start', async () => {
     const old = await site.cluster.node('managers');
     await shop.commit({ 'engine.config.default-ulimits': BROKEN_ULIMITS });

@@ -22,6 +22,8 @@ interface ShopSite {
   /** An image that both the engine and the nodes can run. */
   readonly postgres: string;
   readonly backups: { readonly to: string; readonly image?: string };
+  /** The role of the nodes on which a service may run. */
+  readonly roles?: Readonly<Record<'db' | 'web', 'manager' | 'worker'>>;
   /** Runs a skep command, which must succeed. */
   run(line: string): Promise<string>;
   /** Brings a new spec to the controller. */
@@ -42,13 +44,14 @@ const onAnyNode = (query: string): string =>
 /** Prints the ID of each acknowledged row. */
 const CLIENT = `while :; do ${onAnyNode('insert into t default values returning i')} 2>/dev/null; sleep 0.5; done`;
 
-const deploy = (backup: string, replicas = 1) => ({
+const deploy = (backup: string, replicas: number, role: string | undefined) => ({
   replicas,
+  ...(role && { placement: { constraints: [`node.role==${role}`] } }),
   endpoint_mode: 'dnsrr',
   labels: { 'skep.data': 'home', 'skep.backup': backup },
 });
 
-const projectOf = (postgres: string) => ({
+const projectOf = ({ postgres, roles }: ShopSite) => ({
   Dockerfile: `FROM scratch
 ADD base.tar /
 COPY --chmod=755 upload /www/cgi-bin/upload
@@ -66,9 +69,9 @@ echo $id >>/www/uploads/all && printf 'Content-Type: text/plain\\r\\n\\r\\n%s' $
         environment: { POSTGRES_PASSWORD: 'secret' },
         ports: [{ target: 5432, published: 5432, mode: 'host' }],
         volumes: ['rows:/var/lib/postgresql/data'],
-        deploy: deploy('postgres'),
+        deploy: deploy('postgres', 1, roles?.db),
       },
-      web: { build: '.', volumes: ['uploads:/www/uploads'], deploy: deploy('files', 2) },
+      web: { build: '.', volumes: ['uploads:/www/uploads'], deploy: deploy('files', 2, roles?.web) },
     },
     volumes: { rows: {}, uploads: {} },
   }),
@@ -147,7 +150,7 @@ export async function openStatefulShop(site: ShopSite) {
     const project = join(site.parent, 'shop');
     await mkdir(project);
     await copyFile(await buildOnce('service-image', '--tar'), join(project, 'base.tar'));
-    for (const [file, content] of Object.entries(projectOf(site.postgres)))
+    for (const [file, content] of Object.entries(projectOf(site)))
       await writeFile(join(project, file), content);
     await site.run(`skep deploy ${name} ${project} --yes --timeout 5m`);
     await writeFile(join(specs, 'shop.pem'), certificate, { mode: 0o600 });
@@ -176,11 +179,20 @@ export async function openStatefulShop(site: ShopSite) {
     expect([...rows, ...files].filter((id) => !stored.has(id))).toEqual([]);
   }
 
+  /** Waits until the cluster is Healthy without any of the old nodes, and expects that it has as many as before. */
+  async function expectReplaced(old: ClusterStatus['nodes']): Promise<void> {
+    const isOld = (node: { readonly name: string }) => old.some((other) => other.name === node.name);
+    for (let left = old.length - 1; left >= 0; left--)
+      await until(`${left} old nodes remain`, ({ nodes }) => nodes.filter(isOld).length <= left);
+    const { nodes } = await until('the cluster is Healthy', isHealthy);
+    expect(nodes.map(({ role }) => role).sort()).toEqual(old.map(({ role }) => role).sort());
+  }
+
   function close(): void {
     isClosed = true;
   }
 
-  return { commit, until, holds, start, expectAllWrites, close };
+  return { commit, until, holds, start, expectAllWrites, expectReplaced, close };
 }
 
 export type StatefulShop = Awaited<ReturnType<typeof openStatefulShop>>;
