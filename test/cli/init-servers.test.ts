@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
+import { parseDocument } from 'yaml';
 import { ON_SERVER, SKEP } from '../../src/model/commands.ts';
 import { fingerprint } from '../../src/model/hosts/host-key.ts';
 import { FILE_SET_PATHS } from '../../src/model/installed/layout.ts';
@@ -377,4 +378,31 @@ it.each([
   site.serverAt('s2').address = address;
   await site.type('init s2', 'no');
   expect([site.world.questions.length, site.stdout.text().includes('is unencrypted')]).toEqual([1, isWarned]);
+});
+
+describe('the summary of skep init', () => {
+  it.each([
+    [true, {}],
+    [false, { stacks: [{ name: 'shop', compose: ['shop.yaml'] }] }],
+  ])('advises the first deployment (%s) only if the cluster has no stack', async (isAdvised, spec) => {
+    const site = await anInitSite(['s1'], [], spec);
+    const compose = 'services: {web: {image: web}}\n';
+    await put(site.dir, 'clusters/shop.yaml', compose);
+    if (!isAdvised) giveController(site, 'project/shop.yaml', compose);
+    await site.type('push');
+    expect(await site.type('init s4', 'yes'), site.output()).toBe(0);
+    expect(site.stdout.text().includes("Next, in the project's directory")).toBe(isAdvised);
+  });
+});
+
+describe('skep push that retires a running manager', () => {
+  it('authorizes the key of the retired one on its successor if it leads, because it adds that server', async () => {
+    const site = await anInitSite(['s1', 's2', 's3']);
+    for (const n of [1, 2, 3]) site.serverAt(`s${n}`).publicKey = hostKeyOf(n + 4);
+    const spec = parseDocument(await site.localSpec());
+    spec.setIn(['spec', 'hosts', 'machines', 2], { name: 's4', ssh: 's4', hostKey: hostKeyOf(4), pool: 'managers' });
+    await put(site.dir, 'clusters/prod.yaml', String(spec));
+    expect(await site.type('push'), site.output()).toBe(0);
+    expect(site.world.authorized).toEqual(['s1', 's2', 's3']);
+  });
 });

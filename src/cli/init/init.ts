@@ -307,6 +307,8 @@ async function summaryOf(run: steps.InitRun, opened: OpenServers, isOnlyCluster:
         ]
       : []),
     ...(await describeFirewalls(run, opened)),
-    `Next, in the project's directory: ${SKEP.deploy(isOnlyCluster ? undefined : cluster)}`,
+    ...(spec.stacks?.length
+      ? []
+      : [`Next, in the project's directory: ${SKEP.deploy(isOnlyCluster ? undefined : cluster)}`]),
   ];
 }

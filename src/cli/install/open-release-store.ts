@@ -43,7 +43,7 @@ export async function withReleaseStore<T>(
     async function extra(before: Files, sent: LocatedSpec | null): Promise<Files> {
       // A clone that is behind sends the controller's spec, and does not know which servers that lists.
       if (!isDeepStrictEqual(sent?.document.spec?.spec.hosts?.machines, opened.machines)) return {};
-      const { routes, failures } = await updateRoutes(opened, routesIn(before), context);
+      const { routes, failures } = await updateRoutes(opened, routesIn(before), machine, context);
       reminder = await firewallReminder(opened, machine, { before: routesIn(before), after: routes });
       for (const failure of failures) printStderr(context, printable(failure));
       if (failures.length > 0)

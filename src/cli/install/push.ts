@@ -52,7 +52,7 @@ export async function push(
   async function extra(before: Files, sent: LocatedSpec): Promise<Files> {
     // Another repository has changed the servers, and this one does not know them.
     if (differingParts(opened.located, sent).includes('hosts')) return {};
-    const updated = await updateRoutes(opened, routesIn(before), context);
+    const updated = await updateRoutes(opened, routesIn(before), machine, context);
     failures = updated.failures;
     reminder = await firewallReminder(opened, machine, { before: routesIn(before), after: updated.routes });
     return routeFiles(updated.routes);

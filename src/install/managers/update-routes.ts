@@ -12,10 +12,12 @@ import { type ServerFacts, surveyServers } from './survey.ts';
 /**
  * The routes for a push. Only the operator can log in to a server that is new in the spec, or that has a new host key,
  * so the push records its keys, and authorizes the managers' keys there.
+ * @param leader the manager that receives the push. It must add the new server even if the push removes its own entry
  */
 export async function updateRoutes(
   opened: ServerAccess & { readonly machines: readonly HostEntry[] },
   previous: readonly SshRoute[],
+  leader: string,
   { clock }: { readonly clock: Clock },
 ): Promise<{ readonly routes: readonly SshRoute[]; readonly failures: readonly string[] }> {
   const declared = opened.machines.map(({ name }) => name);
@@ -30,7 +32,8 @@ export async function updateRoutes(
   const added = opened.machines.filter((machine) => !isKnown(machine)).map(({ name }) => name);
   if (added.length === 0) return { routes: mergeRoutes(previous, [], declared, clock.now()), failures: [] };
 
-  const { reached, unreachable } = await surveyServers(opened, opened.machines);
+  const retiring = previous.filter(({ name }) => name === leader && !declared.includes(name));
+  const { reached, unreachable } = await surveyServers(opened, [...opened.machines, ...retiring]);
   const managers = reached.flatMap(({ route, copy }) =>
     copy?.publicKey ? [{ route, publicKey: copy.publicKey }] : [],
   );

@@ -21,6 +21,8 @@ import { aController, aNode, aStatus, put } from './status-builder.ts';
 export const hostKeyOf = (n: number): string => `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIA${String(n).repeat(42)}`;
 
 interface FakeServer {
+  /** The key of the controller that is installed there. */
+  publicKey?: string;
   hostname: string;
   address: string;
   key: string;
@@ -86,6 +88,8 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
     answers: [] as string[],
     questions: [] as string[],
     changes: [] as string[],
+    /** The managers whose keys were authorized on a server. */
+    authorized: [] as string[],
   };
   const serverAt = (ssh: string) => world.servers[ssh] as FakeServer;
   const sentSpec = () => clusterSpecSchema.parse(parse(decodeFile(filesOf(world.fileSet)['project/prod.yaml'])));
@@ -115,9 +119,10 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
     ),
     'servicesRead=yes\nrecord=owner prod',
   ];
-  const scripts: Partial<Record<ScriptName, (server: FakeServer) => readonly string[]>> = {
+  const scripts: Partial<Record<ScriptName, (server: FakeServer, script: string) => readonly string[]>> = {
     report,
-    survey: ({ address, role, key, processor, missing }) => [
+    survey: ({ address, role, key, processor, missing, publicKey }) => [
+      ...(publicKey ? [`present=yes\npublicKey=${publicKey}`] : []),
       ...(missing ? [`missing=${missing}`] : []),
       `user=root\nconnection=10.0.0.200 1 ${address} 22\nrole=${role}\nhostKey=${key}\nprocessor=${processor}`,
       'root=yes\nlibc=glibc 2.36\nsystemd=yes\ndockerClient=Docker version 29.8.1',
@@ -130,8 +135,12 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
         : [`engine=29.8.1 ${server.role === 'none' ? 'inactive 0 false' : `active 0 false n-${server.hostname}`}`]),
       ...(server.role === 'manager' ? ofManager() : []),
     ],
-    reach: (from) => Object.values(world.servers).map(({ address }) => `reached=${address} ${from.address}`),
-    authorize({ hostname }) {
+    reach: (from) =>
+      Object.values(world.servers).flatMap(({ hostname, address }) =>
+        [hostname, address].map((name) => `reached=${name} ${from.address}`),
+      ),
+    authorize({ hostname }, script) {
+      world.authorized.push(...(script.match(/(?<=skep:prod:)s\d/g) ?? []));
       world.changes.push(`authorize on ${hostname}`);
       return [];
     },
@@ -152,7 +161,7 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
       const kind = hostKey !== null && hostKey !== server.key ? 'host-key-changed' : server.failure;
       if (kind) throw new NotReached(kind, { kind });
       const respond = Object.entries(scripts).find(([each]) => script.endsWith(scriptText(each as ScriptName)))?.[1];
-      if (respond || script === 'true') return respond?.(server).join('\n') ?? '';
+      if (respond || script === 'true') return respond?.(server, script).join('\n') ?? '';
       if (script.includes('files/current')) return JSON.stringify(world.fileSet);
       if (script.includes('installed publish') && input) return publish(JSON.parse(await text(input)).files);
       throw new Error(`unexpected script: ${script.slice(0, 200)}`);
