@@ -138,7 +138,9 @@ function follow(
     printStderr(context, printable(`${metadata.name}: ${description} failed: ${reason}`));
     return 'Failed';
   }
-  const state = status.phase === 'Ready' ? '' : ` (${metadata.name} is ${status.phase}: ${status.because})`;
+  // The summary of a hold lists all its next steps, and this request may be one of them.
+  const cause = (status.phase === 'Held' && status.holds[0]?.why) || status.because;
+  const state = status.phase === 'Ready' ? '' : ` (${metadata.name} is ${status.phase}: ${cause})`;
   const progress = request ? `${request.state}: ${request.message}` : `waiting for the controller${state}`;
   if (progress !== tracked.progress)
     printStderr(context, `${timeOfDay(context.clock.now())} ${printable(`${description}  ${progress}`)}`);

@@ -38,7 +38,7 @@ export function describeExposure(ports: readonly ExposedPort[], { spec }: Cluste
   return ports.flatMap((published) => {
     const { text, isOpen, bypassesBalancer } = reachOf(published, spec);
     const line = `${published.port}/${published.protocol} (${published.service}): ${text}`;
-    const warning = '  Warning: this is a database. To keep it private, publish it on 127.0.0.1, or remove the port.';
+    const warning = '  Warning: this is a database. To keep it private, remove the port.';
     const note = '  The load balancer needs no --open or spec.aws.network.allow. Direct connections bypass it.';
     return [line, ...(bypassesBalancer ? [note] : []), ...(isOpen && published.isDatabase ? [warning] : [])];
   });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { backupNotices } from '../../../src/controller/status/backups.ts';
 import { SKEP } from '../../../src/model/commands.ts';
+import { isoTime } from '../../../src/model/iso-time.ts';
 import { runAdvice } from '../../support/run-advice.ts';
 import { aBackup, aRequest, createBackupCli } from '../support/backup-cli.ts';
 import { NOW } from '../support/cli-context.ts';
@@ -32,6 +33,17 @@ describe.each(['backup', 'restore'])('skep %s with a service', (command) => {
     expect(await workspace.run(...argv, '--timeout', '10s')).toBe(1);
     expect(workspace.output()).toContain(text);
     expect(await workspace.intents()).toMatchObject([{ until: NOW + 10_000 }]);
+  });
+
+  it("shows a hold's cause without its next steps while it waits", async () => {
+    const [why, release] = ['w1 has data', 'discard the data'];
+    const holds = [{ reason: 'LocalDataHeld', what: 'replace w1', why, release, since: isoTime(NOW) }] as const;
+    const workspace = await createBackupCli(
+      { phase: 'Held', because: `${why}; to resolve: ${release}`, holds: [...holds] },
+      { stateAt: (ms) => (ms < 3_000 ? null : 'Succeeded') },
+    );
+    expect(await workspace.run(...argv)).toBe(0);
+    expect(workspace.stderr.text()).toContain(`(demo is Held: ${why})`);
   });
 
   it('with --no-wait exits as soon as the status lists the request', async () => {

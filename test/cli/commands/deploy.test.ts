@@ -228,6 +228,7 @@ describe('skep deploy', () => {
     await balanced.deploy();
     expect(balanced.output()).toMatch(/5432\/tcp \(db\): open to 0\.0\.0\.0\/0 through the load balancer\n.*database/);
     expect(balanced.output()).not.toContain('bypass');
+    expect(balanced.output()).not.toMatch(/database.*127\.0\.0\.1/);
     await balanced.deploy('--open', '80');
     expect(balanced.output()).toMatch(/80\/tcp .* through the load balancer, and .*\n.*bypass/);
   });
