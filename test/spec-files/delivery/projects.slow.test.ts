@@ -41,6 +41,19 @@ describe('repositories that share a cluster', () => {
     expect((await controller.job('shop').release()).isRefused).toBe(true);
   });
 
+  it("do not repeat an edit after another one's revert, because a rebase has given its commit a later date", async () => {
+    const { controller, blog, wiki } = await threeProjects();
+    blog.commit({ engine: 2 });
+    await blog.release();
+    wiki.commit({ engine: 2 });
+    wiki.commit({ engine: 1 });
+    await wiki.push();
+    expect(controller.versions().engine).toBe(1);
+    blog.git('commit', '--amend', '--no-edit');
+    expect((await blog.release()).output).toContain('engine');
+    expect(controller.versions().engine).toBe(1);
+  });
+
   it('remove only their own entries, which a stale copy does not bring back', async () => {
     const { controller, shop, blog } = await threeProjects();
     blog.commit({ shop: 2 });

@@ -13,6 +13,8 @@ export interface FileHistory<T> {
   at(commit: string): Promise<T | null>;
   /** Whether the file had such a version at or after that time. An earlier one proves nothing: sending it may have been a rollback. */
   hadSince(time: number, matches: (content: T) => boolean): Promise<boolean>;
+  /** As `hadSince`, but the version that the file already had at that time does not count. */
+  committedSince(time: number, matches: (content: T) => boolean): Promise<boolean>;
   /** Whether a later commit has changed this aspect of the file. The file's first commit is no change. */
   changedSince(time: number, aspectOf: (content: T) => string): Promise<boolean>;
 }
@@ -26,7 +28,8 @@ const FULL_HASH = /^([0-9a-f]{40}|[0-9a-f]{64})$/;
 export function historyOf<T>(path: string, parse: (bytes: Buffer) => T | null, caller: Caller): FileHistory<T> {
   const real = realPathOf(path);
   const root = repositoryOf(real);
-  if (root === null) return { at: async () => null, hadSince: async () => false, changedSince: async () => false };
+  const never = async () => false;
+  if (root === null) return { at: async () => null, hadSince: never, committedSince: never, changedSince: never };
   const name = relative(root, real).split(sep).join('/');
   const at = onceForEach(async (commit) => {
     const args = ['cat-file', '--filters', '--end-of-options', `${commit}:${name}`];
@@ -40,16 +43,19 @@ export function historyOf<T>(path: string, parse: (bytes: Buffer) => T | null, c
       return { hash, parents, date: Number(seconds) * 1_000 };
     });
   });
+  async function findSince(time: number, matches: (content: T) => boolean, includesPrevious: boolean) {
+    for (const { hash, date } of await commitsOf('HEAD')) {
+      const isPrevious = date < time - DATE_PRECISION_MS;
+      const content = isPrevious && !includesPrevious ? null : await at(hash);
+      if (content !== null && matches(content)) return true;
+      if (isPrevious) break;
+    }
+    return false;
+  }
   return {
     at,
-    async hadSince(time, matches) {
-      for (const { hash, date } of await commitsOf('HEAD')) {
-        const content = await at(hash);
-        if (content !== null && matches(content)) return true;
-        if (date < time - DATE_PRECISION_MS) break;
-      }
-      return false;
-    },
+    hadSince: (time, matches) => findSince(time, matches, true),
+    committedSince: (time, matches) => findSince(time, matches, false),
     async changedSince(time, aspectOf) {
       for (const { hash, parents, date } of await commitsOf('HEAD')) {
         if (date <= time) break;

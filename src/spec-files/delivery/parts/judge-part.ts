@@ -78,13 +78,18 @@ export async function createJudge(
     return false;
   }
 
-  async function isInHistory({ commit, at }: PartOrigin, matches: (parts: Parts) => boolean): Promise<boolean> {
+  /** @param wasReplaced the controller had the local version before. A late commit or a rebase only makes that look like a later edit */
+  async function isInHistory(
+    { commit, at }: PartOrigin,
+    matches: (parts: Parts) => boolean,
+    wasReplaced: boolean,
+  ): Promise<boolean> {
     for (const candidate of [commit, pushed.commit]) {
       if (!candidate || !(await isAncestor(candidate))) continue;
       const parts = (await history.at(candidate)) ?? (await sentHistory.at(candidate));
       if (parts && matches(parts)) return true;
     }
-    return history.hadSince(at, matches);
+    return wasReplaced ? history.committedSince(at, matches) : history.hadSince(at, matches);
   }
 
   /**
@@ -123,7 +128,8 @@ export async function createJudge(
       return (await history.hadSince(0, (parts) => parts.has(part))) ? 'trimmed' : 'foreign';
     // Only a forced push removes the entry of another repository, which may add it again.
     if (theirs === ABSENT && sender === 'other' && (await ownerOf(part, origin)) === 'own') return 'new';
-    if (await isInHistory(origin, (parts) => versionIn(parts) === theirs)) return 'newer';
+    const wasReplaced = last !== undefined && agreed === mine && last.at < origin.at;
+    if (await isInHistory(origin, (parts) => versionIn(parts) === theirs, wasReplaced)) return 'newer';
     const isAgreed = last !== undefined && agreed === theirs && last.at >= origin.at;
     const isSentHere = hasSentFile || (isAgreed && last.isSent);
     if (undoesOwn && sender !== 'other' && isSentHere) return 'newer';
