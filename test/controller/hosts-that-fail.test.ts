@@ -67,7 +67,7 @@ describe('an unreachable host', () => {
     expect([steps, holds]).toEqual([
       [],
       [
-        `the swarm reports the node as down and the engine of ${name} is unreachable (Connection timed out), and no standby host is available for ${pool} -> ${name} responds again: start it on site or at its provider; or add an entry with pool: ${pool} to spec.hosts.machines`,
+        `the swarm reports the node as down and the engine of ${name} is unreachable (Connection timed out), and no standby host is available for ${pool} -> start ${name} on site or at its provider; or add an entry with pool: ${pool} to spec.hosts.machines`,
       ],
     ]);
   });
@@ -76,7 +76,7 @@ describe('an unreachable host', () => {
 it("the advice for an operator's own server is to remove its entry, never to delete the server", () => {
   const spec = aHostsSpec({ more: '  health: {unhealthyAfter: 1m, replace: false}' });
   const { holds } = toldOf({ spec, hosts: { w1: silent }, members: { w1: DOWN }, bad: ['w1'] });
-  const way = 'start it on site or at its provider, or remove w1 from spec.hosts.machines';
+  const way = 'start w1 on site or at its provider, or remove w1 from spec.hosts.machines';
   expect(holds).toEqual([expect.stringContaining(`${way}, or set health.replace: true`)]);
   const cut = toldOf({ spec, members: { w1: DOWN }, bad: ['w1'] }).holds;
   expect(cut).toEqual([

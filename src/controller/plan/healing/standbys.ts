@@ -39,9 +39,7 @@ export function holdWithoutStandby<J extends ReplacementDecision>(
 /** How the operator can bring a member back manually. Docker retains the addresses with which a manager joined. */
 export function recoveryRemedy(node: Node, swarm: Situation['swarm']): string {
   const { id, engine } = node.machine;
-  return engine === null
-    ? `${id} responds again: start it on site or at its provider`
-    : reconnectRemedy(node, swarm?.members ?? []);
+  return engine === null ? `start ${id} on site or at its provider` : reconnectRemedy(node, swarm?.members ?? []);
 }
 
 /**
