@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { mapLimit } from '../base/concurrency.ts';
 import type { Failpoint } from '../base/failpoint.ts';
-import { ok, type Result } from '../base/result.ts';
+import { fail, ok, type Result } from '../base/result.ts';
 import { DEFAULT_RESTIC_IMAGE } from '../model/cluster-spec/backups-schema.ts';
 import { needsRepository } from '../model/data/data-work.ts';
 import type { MachineId } from '../model/ids.ts';
@@ -28,6 +28,8 @@ export interface StepResult {
  * after their restart delay.
  */
 const DRAIN_PROPAGATION_MS = 200;
+/** How often a stopped service's container is checked while it delays the service's start. */
+const EXIT_POLL_MS = 1_000;
 
 export interface Effects {
   readonly ref: ClusterRef;
@@ -152,9 +154,17 @@ async function perform(
       const service = { id: step.service, version: step.version };
       return swarm.constrain(ref, manager, service, { node: step.node, on: step.on }, signal);
     }
-    case 'place-service':
+    case 'place-service': {
       if (!swarm.place) throw new Error('this provider does not support moving services');
-      return swarm.place(ref, manager, { id: step.service, version: step.version }, step.to, signal);
+      const { service: id, name, version, afterExitOn } = step;
+      // A machine that does not respond must not keep the service down.
+      const running = afterExitOn && (await provider.data?.runsService?.(ref, afterExitOn, id, signal));
+      if (running?.ok && running.value) {
+        const what = `the previous container of ${name} on ${afterExitOn} has not exited yet`;
+        return fail({ kind: 'throttled', retryAfterMs: EXIT_POLL_MS, what });
+      }
+      return swarm.place(ref, manager, { id, version }, step.to, signal);
+    }
     case 'restart-service':
     case 'rebalance-service':
       return swarm.rebalance(ref, manager, { id: step.service, version: step.version }, signal);

@@ -117,6 +117,8 @@ export type Step = { readonly why: string } & (
       readonly name: string;
       readonly version: number;
       readonly to: Placement;
+      /** The update waits while this machine still runs a container of the service. */
+      readonly afterExitOn?: MachineId;
       /** Only in a forecast: the step stands for a whole move, whose verification takes at least `verifyMs`. */
       readonly withData?: {
         readonly from: string;

@@ -47,6 +47,8 @@ export interface ServiceData {
    * container does not touch the data before that. If it fails or is lost, `start` creates a container as usual.
    */
   prepare?(ref: DataRef, machine: MachineId, work: DataWork, repository: BackupRepository): void;
+  /** Whether the machine runs a container of the service with this ID. Omitted if the swarm's task list always shows that. */
+  runsService?(ref: SwarmRef, machine: MachineId, service: string, signal: AbortSignal): AsyncResult<boolean>;
   /** Stops the work and removes its container. Succeeds if there is none. */
   stop(ref: DataRef, machine: MachineId, signal: AbortSignal): AsyncResult;
   /**

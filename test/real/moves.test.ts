@@ -3,6 +3,7 @@ import type { StatusFile } from '../../src/model/status/status.ts';
 import { RESTIC_IMAGE } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
+import { startSkep } from '../support/real-cluster/controller-process.ts';
 import { type MovingCluster, movingCluster } from '../support/real-cluster/moving-cluster.ts';
 
 /**
@@ -69,5 +70,29 @@ describe('services that move with their data', () => {
     expect(await c.engine.inNode(w1, 'volume', 'ls', '-q', '-f', 'label=skep.kind=replaced')).toMatch(
       /^skep-replaced-db_moved_/,
     );
+  });
+
+  it('do not run twice on their volume if the move is canceled while they shut down', async () => {
+    const [w1 = '', w2 = ''] = await c.nodes('web');
+    await c.controller.kill();
+    c.restart();
+    // The shell ignores SIGTERM, so each container runs for the whole grace period.
+    const script = 'while :; do hostname >>/data/writers; sleep 0.2; done';
+    await c.swarm(
+      ...['service', 'create', '-d', '--name', 'slow', '--constraint', `node.hostname==${w1}`],
+      ...['--stop-grace-period', '25s', '--mount', 'type=volume,source=slow,target=/data'],
+      ...['--entrypoint', '/bin/sh', SERVICE_IMAGE, '-c', script],
+    );
+    const read = ['run', '--rm', '-v', 'slow:/data', SERVICE_IMAGE, 'busybox', 'uniq', '/data/writers'];
+    const writers = async () => (await c.engine.inNode(w1, ...read)).split('\n');
+    await c.until('it runs', ({ status }) => status.nodes.some(({ services }) => services?.slow));
+    const move = c.move('slow', w2);
+    await c.until('it is stopped', ({ status }) => status.move?.service === 'slow' && status.move.state === 'Away');
+    await expect.poll(() => c.swarm('service', 'ps', '-qf', 'desired-state=running', 'slow')).toBe('');
+    expect(await startSkep(c.workspace, ['pause', 'moves']).ended).toBe(0);
+    await expect.poll(async () => (await writers()).length, { interval: 2_000 }).toBeGreaterThan(1);
+    expect(await startSkep(c.workspace, ['resume', 'moves']).ended).toBe(0);
+    expect(await move.ended, move.log()).toBe(1);
+    expect(await writers()).toHaveLength(2);
   });
 });

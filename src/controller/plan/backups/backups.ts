@@ -13,6 +13,7 @@ import type { Step } from '../../../model/step.ts';
 import { cleanupWorkSteps, startWorkSteps, workResultOf } from '../data-work.ts';
 import { isMoveInProgress, planMoves, startRolloutMove, withoutEmptied } from '../moves/moves.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
+import { afterOldContainers } from './after-exit.ts';
 import { releaseSteps, withAwaitedData } from './awaiting.ts';
 import { advanceBackup } from './backup.ts';
 import { withDisplacement } from './displaced.ts';
@@ -61,7 +62,8 @@ const RESULTS = { max: 30, maxAgeMs: 86_400_000 };
 export function planBackups(situation: Situation, order?: MoveOrder): BackupsPlan | null {
   const declared = situation.desired.spec.spec.backups;
   if (situation.data === undefined || (!declared && !situation.record.backups) || !isLive(situation)) return null;
-  const { steps, nextRecord, requeueAfterMs } = decide(currentBackupsRecord(situation), situation, order);
+  const { nextRecord, requeueAfterMs, ...decision } = decide(currentBackupsRecord(situation), situation, order);
+  const steps = afterOldContainers(decision.steps, situation);
   if (declared) return { steps, nextRecord, states: statesOf(nextRecord, declared, situation), requeueAfterMs };
   const isBusy = nextRecord.operation || nextRecord.work || isMoveInProgress(nextRecord.move);
   const hasHalfSwappedData = Object.values(nextRecord.services).some(

@@ -155,6 +155,12 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
       const context = contextOf(ref, machine, work, repository, closed);
       standbys.start(context, work.id, () => jobOf(work, context));
     },
+    runsService: ({ cluster }, machine, service, signal) =>
+      tryEngineCall(`the containers on ${machine}`, signal, async () => {
+        const query = { filters: { label: [`com.docker.swarm.service.id=${service}`] } };
+        const request = { method: 'GET', path: '/containers/json', query } as const;
+        return (await engineOf(cluster, machine).call<readonly unknown[]>(request, signal)).length > 0;
+      }),
     list: ({ cluster }, machine, clusterName, repository, signal) =>
       tryEngineCall(`the backup repository, from ${machine}`, signal, () =>
         listSnapshots({ engine: engineOf(cluster, machine), cluster, repository, signal }, clusterName),

@@ -56,6 +56,22 @@ async function aDatabase(failpoint: Failpoint = noFailpoint, sharers: readonly s
 }
 
 describe('a move', () => {
+  it('restarts its service after a cancellation only once the old container has exited', async () => {
+    const { sim, w1, w2, ask, until, service } = await aDatabase();
+    let isRunning = true;
+    const runsService = async (_: unknown, machine: string) => ok(isRunning && machine === w1);
+    Object.assign(sim.provider.data ?? {}, { runsService });
+    ask(w2);
+    await until('last-copy');
+    ask(w1);
+    await until('return');
+    for (let pass = 0; pass < 3; pass++) await sim.pass();
+    expect((await service())?.replicas).toBe(0);
+    isRunning = false;
+    await until('over');
+    expect((await service())?.replicas).toBe(1);
+  });
+
   it('returns to the source node when it is canceled or the destination is unschedulable', async () => {
     const { sim, w1, w2, ask, until, service, told } = await aDatabase();
     const here = { replicas: 1, constraints: [`node.hostname==${w1}`] };
