@@ -126,8 +126,8 @@ export async function openLaunchAccount(name: string, behavior: RegionBehavior =
     log,
     type,
     /** Returns the output, and rejects unless the command succeeds. */
-    async run(line: string): Promise<string> {
-      const { code, text } = await type(line);
+    async run(line: string, more: Readonly<Record<string, string>> = {}): Promise<string> {
+      const { code, text } = await type(line, more);
       if (code !== 0) throw new Error(`${line} exited with ${code}:\n${text}\n${region.said()}`);
       return text;
     },

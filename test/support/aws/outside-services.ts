@@ -18,8 +18,9 @@ const MANIFEST = 'application/vnd.docker.distribution.manifest.v2+json';
 /**
  * What a launched cluster uses outside its account, on the address that its instances can reach: Docker Hub and ECR, a
  * restic repository, a git server and a webhook receiver.
+ * @param images further images on the engine that Docker Hub offers
  */
-export async function startOutsideServices({ engine, directory, host }: LaunchBed) {
+export async function startOutsideServices({ engine, directory, host }: LaunchBed, images: readonly string[] = []) {
   async function importImage(tar: string, image: string, changes: readonly string[]): Promise<void> {
     // The test engine is Docker 20.10, which refuses this instruction in an import.
     const supported = changes.filter((change) => !change.startsWith('STOPSIGNAL'));
@@ -29,7 +30,7 @@ export async function startOutsideServices({ engine, directory, host }: LaunchBe
   await importImage(await buildOnce('data-image', 'restic'), DEFAULT_RESTIC_IMAGE, ['ENTRYPOINT ["/entry"]']);
   const serve = ['rclone', 'serve', 'restic', '--addr', `${host}:8000`, '/data'];
   await engine.docker('run', '-d', '--name', 'repository', '--network', 'host', DEFAULT_RESTIC_IMAGE, ...serve);
-  const { manifests, blobs } = await exportImages(engine, join(directory, 'registry'));
+  const { manifests, blobs } = await exportImages(engine, join(directory, 'registry'), images);
 
   const [notifications, ecrPulls]: [string[], string[]] = [[], []];
   async function respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -79,11 +80,12 @@ export async function startOutsideServices({ engine, directory, host }: LaunchBe
 }
 
 /** Returns manifests by tag and by digest, and files by digest. The layers stay uncompressed, which saves CPU time. */
-async function exportImages(engine: RealEngine, directory: string) {
+async function exportImages(engine: RealEngine, directory: string, others: readonly string[]) {
   await mkdir(directory);
   await engine.docker('tag', SERVICE_IMAGE, 'busybox:latest');
   const archive = `${directory}.tar`;
-  await engine.docker('save', '-o', archive, 'postgres:17', DEFAULT_RESTIC_IMAGE, SERVICE_IMAGE, 'busybox:latest');
+  const tags = ['postgres:17', DEFAULT_RESTIC_IMAGE, SERVICE_IMAGE, 'busybox:latest', ...others];
+  await engine.docker('save', '-o', archive, ...tags);
   await promisify(execFile)('tar', ['-xf', archive, '-C', directory]);
   const read = (file: string): string => readFileSync(join(directory, file), 'utf8');
   const [manifests, blobs] = [new Map<string, string>(), new Map<string, string>()];

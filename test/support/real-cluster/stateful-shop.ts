@@ -150,8 +150,7 @@ export async function openStatefulShop(site: ShopSite) {
     const project = join(site.parent, 'shop');
     await mkdir(project);
     await copyFile(await buildOnce('service-image', '--tar'), join(project, 'base.tar'));
-    for (const [file, content] of Object.entries(projectOf(site)))
-      await writeFile(join(project, file), content);
+    for (const [file, content] of Object.entries(projectOf(site))) await writeFile(join(project, file), content);
     await site.run(`skep deploy ${name} ${project} --yes --timeout 5m`);
     await writeFile(join(specs, 'shop.pem'), certificate, { mode: 0o600 });
     await writeFile(join(specs, 'backup.env'), 'RESTIC_PASSWORD=secret\n', { mode: 0o600 });
