@@ -17,7 +17,7 @@ const DATA = '/var/lib/docker/volumes/db/_data';
 const ROW = 'repeat(md5(random()::text), 30)';
 const ROWS_PER_MB = 1_000;
 
-const place = await openPlace('bench-move', { images: image.split(':')[1] });
+const place = await openPlace('bench-move', { images: image.split(':')[1], env: { SKEP_RESYNC: '10s' } });
 const run = async (...command) =>
   (await promisify(execFile)(command[0], command.slice(1), { env: place.env })).stdout.trim();
 const on = (node, script) => run('docker', 'exec', node, 'sh', '-ec', script);
@@ -33,6 +33,9 @@ try {
 
   async function measure(move) {
     await on(to, 'docker container prune -f; docker volume ls -q | xargs -r docker volume rm');
+    // After a move by hand, skep protects the volume that was left behind until it sees that it is gone.
+    const isFollowed = ({ volumes = [] }) => volumes.some(({ node, state }) => node === from && state === 'Bound');
+    await place.until('move', 'aware of the current volume', isFollowed, 1_000);
     const writer = startWriter(Object.values(address), `insert into orders (item) values (${ROW}) returning id`);
     await writer.untilCommitOn(address[from]);
     await move();
