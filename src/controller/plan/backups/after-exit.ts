@@ -1,7 +1,7 @@
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
-import { nodeNamed } from '../data/users.ts';
 import type { LiveSituation } from '../situation.ts';
+import { reachableNode } from './data-nodes.ts';
 
 /**
  * Makes each step that starts a stopped service on its data wait for the old container there. The swarm forgets a task
@@ -12,6 +12,6 @@ export const afterOldContainers = (steps: readonly Step[], situation: LiveSituat
     if (step.kind !== 'place-service' || !step.to.replicas) return step;
     const service = situation.swarm.services.find(({ id }) => id === step.service);
     if (service?.replicas !== 0) return step;
-    const node = nodeNamed(step.to.home ?? pinnedNodeFromConstraints(service) ?? '', situation);
-    return node?.machine.engine ? { ...step, afterExitOn: node.machine.id } : step;
+    const node = reachableNode(step.to.home ?? pinnedNodeFromConstraints(service) ?? '', situation);
+    return node ? { ...step, afterExitOn: node.machine } : step;
   });
