@@ -1,17 +1,22 @@
 import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { REMEDIATION_COMMANDS } from '../../src/model/commands.ts';
 import { importServer, volumeOf } from '../support/databases/servers.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
+import { setCutOff } from '../support/hosts/failures.ts';
 import { type GrowingSite, POLL, startGrowingSite } from '../support/hosts/growing-site.ts';
+import { reportOn } from '../support/hosts/installed.ts';
 import { startWritingClient } from '../support/hosts/writing-client.ts';
 import { startAcmeLab } from '../support/real-cluster/acme-lab.ts';
 import { CADDY } from '../support/real-cluster/routed-cluster.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 /**
  * Types the commands of docs/guides/first-server.md, more-servers.md and ci.md under a writing client, with skep's
  * default timings, and prints each step's outage. The test adds only what replaces the internet: local images, a package
- * repository, a restic server and Pebble. Each test continues the one before, and the last two reinstall a manager.
+ * repository, a restic server and Pebble. Each test continues the one before, and the last three reinstall a manager or cut it off.
  */
 
 const HOST = 'shop.test';
@@ -106,7 +111,7 @@ async function rowsLostIn(step: string) {
 }
 
 beforeAll(async () => {
-  site = await startGrowingSite('cluster-life', ['s1', 's2', 's3', 's4', 's5'], ['s4']);
+  site = await startGrowingSite('cluster-life', ['s1', 's2', 's3', 's4', 's5', 's7'], ['s4']);
   lab = await startAcmeLab([site.hosts.addressOf('s1')], site.neighbor(1));
   await Promise.all([lab.startPebble(90 * 24 * 3_600), setRecords(['s1']), ...['s1', 's2', 's3', 's5'].map(supply)]);
   // An address that is reserved for documentation, so that a single server gets firewall rules too.
@@ -242,4 +247,38 @@ it('replaces a manager that was reinstalled under another name, in a script only
   await site.expectManagers(managers, managers.with(2, 's6'));
   await site.type('skep wait prod --for Deployed');
   expect(await site.nodes('s4')).not.toContain('s5');
+});
+
+it('replaces a manager that is cut off with the database, and has it leave when the partition heals', async () => {
+  const managers = site.hosts.names.filter((name) => records.includes(site.hosts.addressOf(name)));
+  const [cutOff = ''] = await site.serversRunning('shop_db', managers);
+  const survivors = managers.filter((server) => server !== cutOff);
+  const servers = [...survivors, 's7'];
+  const [lost = '', ...hostnames] = await Promise.all([cutOff, ...servers].map((one) => site.on(one, 'uname -n')));
+  site.editSpec((spec) => spec.setIn(['spec', 'health', 'unhealthyAfter'], '60s'));
+  await Promise.all([setCutOff(site, cutOff, true), setRecords(survivors), supply('s7')]);
+  await expect.poll(() => site.nodes(survivors[0] ?? ''), POLL).toContain(`${lost} Down`);
+  await site.type(`skep restore prod --lost-node ${lost}`);
+  await site.init(`skep init ${site.login('s7')} --replace ${lost}`, servers);
+  await site.type('skep wait prod --for Deployed');
+  const before = await tasks('s7');
+  expect(await site.serversRunning('shop_db', [cutOff])).toEqual([cutOff]);
+
+  await setCutOff(site, cutOff, false);
+  // Longer than a controller's lease, and than Raft needs to reconnect.
+  await sleep(60_000);
+  await site.expectManagers(servers, hostnames);
+  expect(await site.nodes('s7')).not.toContain(lost);
+  expect((await reportOn(site, cutOff))?.role).not.toBe('leader');
+  expect(await tasks('s7')).toBe(before);
+  expect((await client.request('/cgi-bin/app?rows')).split('\n')).toEqual(expect.arrayContaining([...backedUp]));
+
+  // It left Raft without learning of that, so it still acts as a manager, and runs its old database.
+  const { text } = await site.attempt('skep wait prod');
+  await runAdvice(text, REMEDIATION_COMMANDS.leave(lost, 'hosts'), (line) =>
+    site.on(cutOff, line.replace(` on ${lost}`, '')),
+  );
+  await eventually('the cluster is Ready', 240_000, () => site.type('skep wait prod'));
+  expect(await site.serversRunning('shop_db', [cutOff])).toEqual([]);
+  expect(await tasks('s7')).toBe(before);
 });

@@ -64,7 +64,11 @@ export async function raftLeaderOn({ hosts }: ManagersSite, server: string): Pro
 }
 
 /** Drops all packets to and from the other servers, or stops doing so. Returns the time of the change. */
-export async function setCutOff({ hosts }: ManagersSite, server: string, isCutOff: boolean): Promise<number> {
+export async function setCutOff(
+  { hosts }: Pick<ManagersSite, 'hosts'>,
+  server: string,
+  isCutOff: boolean,
+): Promise<number> {
   const flag = isCutOff ? '-I' : '-D';
   const script = `date +%s%3N; iptables ${flag} INPUT -i eth0 -j DROP; iptables ${flag} OUTPUT -o eth0 -j DROP`;
   return Number(await hosts.on(server, 'sh', '-ec', script));
