@@ -1,6 +1,8 @@
 # Prints this copy's report and status files, each in base64. Changes nothing, and runs as the login user.
 #
-# FILES  the names of the status files, separated by spaces
+# FILES         the names of the status files, separated by spaces
+# KNOWN_FILE    one of them whose content the caller has, or empty. It is not printed if it is unchanged
+# KNOWN_DIGEST  the SHA-256 of that content
 . "${0%/*}/common.sh"
 
 echo "now=$(date +%s)"
@@ -15,5 +17,10 @@ if grep -q " 00010000 .* $DATA/copy.sock\$" /proc/net/unix; then
   fi
 fi
 for file in $FILES; do
-  [ ! -r "$DATA/status/$file" ] || echo "$file=$(base64 <"$DATA/status/$file" | tr -d '\n')"
+  [ -r "$DATA/status/$file" ] || continue
+  if [ "$file" = "$KNOWN_FILE" ] && [ "$(sha256sum <"$DATA/status/$file")" = "$KNOWN_DIGEST  -" ]; then
+    echo unchanged=yes
+  else
+    echo "$file=$(base64 <"$DATA/status/$file" | tr -d '\n')"
+  fi
 done

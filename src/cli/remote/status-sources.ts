@@ -75,11 +75,13 @@ export async function statusSourceOf(
   const managers = { cluster: name, machines: document.spec.spec.hosts?.machines ?? [], signal, servers };
   if (usesEngines) for (const machine of serversToAsk(managers)) servers.prepareEngine(machine);
   let wasReached = false;
+  let knownStatus: string | undefined;
   return {
     cluster: name,
     async fetch() {
-      const found = await findCopies(managers, context);
+      const found = await findCopies(managers, context, { knownStatus });
       const { best, failures } = found;
+      knownStatus = best?.files[`${name}.json`];
       if (wasReached && !best && failures.length > 0) {
         const summary = `Cannot reach the controller of ${name} any more. skep keeps trying, and a lost connection stops no release:`;
         return [summary, ...failures.map((failure) => withName(failure, name))].join('\n  ');

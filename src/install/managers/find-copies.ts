@@ -4,6 +4,7 @@ import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { DESTINATION } from '../../model/cluster-spec/ssh-destination.ts';
 import { ON_SERVER, SKEP, withName } from '../../model/commands.ts';
+import { sha256 } from '../../model/hash.ts';
 import { preferredHostKey } from '../../model/hosts/host-key.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { type CopyReport, copyReportSchema } from '../../model/installed/copy-report.ts';
@@ -60,14 +61,17 @@ async function readCopy(
   access: ServerAccess,
   machine: string,
   { clock }: { readonly clock: Clock },
+  knownStatus: string | undefined,
 ): Promise<ManagerCopy | null> {
   const status = `${access.cluster}.json`;
   const names = [REPORT_FILE, status, '_controller.json', '_source.json'];
   const options = { limitMs: REQUEST_TIMEOUT_MS };
-  const { value } = await runOnServer(access, machine, 'report', { FILES: names.join(' ') }, options);
+  const known = { KNOWN_FILE: knownStatus ? status : '', KNOWN_DIGEST: sha256(knownStatus ?? '') };
+  const { value } = await runOnServer(access, machine, 'report', { FILES: names.join(' '), ...known }, options);
   if (value('installed') === '') return null;
   const now = Number(value('now')) * 1_000;
   const files = Object.fromEntries(names.flatMap((name) => (value(name) ? [[name, decodeFile(value(name))]] : [])));
+  if (knownStatus && value('unchanged') === 'yes') files[status] = knownStatus;
   const response = parseJson(responseSchema, decodeFile(value('response')));
   const report = response ? { ...response.value, at: now } : parseJson(reportFileSchema, files[REPORT_FILE] ?? '');
   if (report !== null && report.cluster !== access.cluster) return null;
@@ -98,11 +102,14 @@ export function serversToAsk({ machines }: Managers): readonly string[] {
   return (inPool.length > 0 ? inPool : machines).map(({ name }) => name);
 }
 
-/** Asks the managers at once. Unless `all` is set, returns as soon as the leader responds, so a dead server costs no time. */
+/**
+ * Asks the managers at once. Unless `all` is set, returns as soon as the leader responds, so a dead server costs no time.
+ * A manager whose status of the cluster equals `knownStatus` does not send it again.
+ */
 export async function findCopies(
   managers: Managers,
   context: { readonly clock: Clock },
-  { all = false } = {},
+  { all = false, knownStatus }: { readonly all?: boolean; readonly knownStatus?: string | undefined } = {},
 ): Promise<Copies> {
   const found = new AbortController();
   const access = { ...managers, signal: AbortSignal.any([managers.signal, found.signal]) };
@@ -115,7 +122,7 @@ export async function findCopies(
     if (asked.has(machine)) return;
     asked.add(machine);
     try {
-      const copy = await readCopy(access, machine, context);
+      const copy = await readCopy(access, machine, context, knownStatus);
       if (copy) copies.push(copy);
       else if (all) failures.push(`${machine}: skep is not installed`);
       if (copy?.report?.role === 'leader' && !all) found.abort();

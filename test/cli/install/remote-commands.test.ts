@@ -186,6 +186,20 @@ describe('the status of a cluster whose skep is installed', () => {
     expect(await running).toBe(0);
   });
 
+  it('is downloaded again during a wait only when it has changed', async () => {
+    const { run, managers, clock, output } = await createInstalledHarness();
+    managers.status = { ...CURRENT, status: { ...CURRENT.status, conditions: [] } };
+    const running = run('wait', 'prod');
+    for (let polls = 0; polls < 4; polls++) {
+      await vi.waitFor(() => expect(output()).toContain('prod  '), 20_000);
+      await clock.step(1_000);
+    }
+    expect(managers.statusDownloads).toBe(1);
+    managers.status = CURRENT;
+    await clock.step(3_000);
+    expect([await running, managers.statusDownloads]).toEqual([0, 2]);
+  });
+
   it('fails with the cause if the leader cannot write it, although requests still work', async () => {
     const { run, managers, output } = await createInstalledHarness();
     managers.diskProblem = 'its disk is full';

@@ -1,6 +1,7 @@
 import { text } from 'node:stream/consumers';
 import { type ScriptName, scriptText } from '../../../src/install/managers/server-scripts.ts';
 import type { ServerFacts } from '../../../src/install/managers/survey.ts';
+import { sha256 } from '../../../src/model/hash.ts';
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
 import { type FileSet, headOf, layerDigest, type PublishRequest } from '../../../src/model/installed/file-set.ts';
 import type { SshRoute } from '../../../src/model/installed/routes.ts';
@@ -80,6 +81,8 @@ interface FakeManagers {
   /** Added to the managers' clocks. */
   skewMs: number;
   status: StatusFile;
+  /** How often the leader has sent the status. */
+  statusDownloads: number;
   fileSet: FileSet | null;
   /** The exit code of a forwarded command. */
   exitCode: number | null;
@@ -108,6 +111,7 @@ export async function createInstalledHarness(more = '') {
       unlisted: [],
       added: new Map(),
       exitCode: 0,
+      statusDownloads: 0,
       backedUp: [],
       calls: [],
       sessions: [],
@@ -118,7 +122,7 @@ export async function createInstalledHarness(more = '') {
     },
   };
 
-  function report(machine: string): string {
+  function report(machine: string, script: string): string {
     const { leader, term, othersRole, status, skewMs } = managers;
     const now = harness.clock.now() + skewMs;
     const role = machine === leader ? 'leader' : othersRole;
@@ -135,8 +139,10 @@ export async function createInstalledHarness(more = '') {
       '_controller.json': aController({ beatAt: new Date(now - 60_000).toISOString() }),
       response: { value: { ...files['_copy.json'], diskProblem } },
     };
-    const lines = Object.entries({ ...files, ...frozen }).map(
-      ([name, value]) => `${name}=${encodeFile(JSON.stringify(value))}`,
+    const isUnchanged = script.includes(sha256(JSON.stringify(files['prod.json'])));
+    if (!isUnchanged && machine === leader) managers.statusDownloads++;
+    const lines = Object.entries({ ...files, ...frozen }).map(([name, value]) =>
+      name === 'prod.json' && isUnchanged ? 'unchanged=yes' : `${name}=${encodeFile(JSON.stringify(value))}`,
     );
     return [`now=${Math.floor(now / 1_000)}`, 'installed=yes', 'active=yes', ...lines].join('\n');
   }
@@ -155,7 +161,7 @@ export async function createInstalledHarness(more = '') {
       if (managers.unlisted.includes(machine) && !managers.added.has(machine))
         throw new Error('the server has no entry');
       if (managers.down.includes(machine)) throw new Error('no route to host');
-      if (script.endsWith(scriptText('report'))) return report(machine);
+      if (script.endsWith(scriptText('report'))) return report(machine, script);
       if (script.includes('files/current')) return JSON.stringify(managers.fileSet);
       if (script.includes('installed publish') && input) return publish(JSON.parse(await text(input)));
       if (script.includes('installed submit') && input) {
