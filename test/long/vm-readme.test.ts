@@ -12,19 +12,23 @@ import { buildOnce } from '../support/engine/build-once.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { runAdvice } from '../support/run-advice.ts';
 import { type BareServer, DOMAIN, PUBLIC_ADDRESS, startBareServer } from '../support/vm-lab/bare-server.ts';
+import { log } from '../support/vm-lab/load.ts';
 import { untilSucceeds } from '../support/vm-lab/managed-lab.ts';
 import { recordIfAsked } from '../support/vm-lab/recordings.ts';
 import { addressOf, dockerVersionOn, on, plant, responds, vmLab } from '../support/vm-lab/vm-lab.ts';
 
 /**
  * The README's two commands on the server that users get: a real kernel, the default Docker, virtual IPs and the routing mesh.
- * The project has no `dnsrr`, no port in host mode and no `restart:`. Each test continues from the one before.
+ * The project has no `dnsrr`, no port in host mode and no `restart:`, and its health checks have Docker's default timing.
+ * Each test continues from the one before.
  * With VM_KEEP=1 the guest stays, and a rerun with `-t 'step [4-8]'` continues there.
  */
 
 const MINUTE = 60_000;
 /** Nothing listens there, so the server uses the images that it has. */
 const REGISTRY = '127.0.0.1:1';
+/** Without a start interval, Docker first probes a task after this time. */
+const DEFAULT_INTERVAL_MS = 30_000;
 const NAMES = ['api', 'shop-backend', 'backend'];
 const DEPLOY = 'skep deploy --yes --timeout 20m';
 const SITE = `https://${DOMAIN}`;
@@ -45,7 +49,7 @@ const COMPOSE = {
       ports: ['127.0.0.1:9000:8080'],
       command: ['serve', '8080', 'rows'],
       // Swarm adds a task to its virtual IP only once it is healthy.
-      healthcheck: { test: 'wget -qO- http://api:8080/', interval: '15s', timeout: '30s', start_period: '3m' },
+      healthcheck: { test: 'wget -qO- http://api:8080/' },
     },
     migrate: { image, command: 'wget -qO- http://api:8080/', depends_on: { api: { condition: 'service_healthy' } } },
     web: { ...CLIENT, build: 'web', ulimits, depends_on: { migrate: { condition: 'service_completed_successfully' } } },
@@ -56,7 +60,7 @@ const COMPOSE = {
 
 const dockerfileOf = (command: readonly string[]): string => `FROM scratch
 ADD service.tar /
-HEALTHCHECK --interval=15s --timeout=30s --start-period=3m CMD wget -qO- http://127.0.0.1:8080/
+HEALTHCHECK CMD wget -qO- http://127.0.0.1:8080/
 ENTRYPOINT ["/entry"]
 CMD ${JSON.stringify(command)}
 `;
@@ -111,6 +115,17 @@ async function releaseUnderLoad(...command: string[]) {
   while (isReleasing) responses.push(await sleep(500).then(() => site.get(SITE).catch(String)));
   expect(responses.filter((response) => !/^v\d$/.test(response))).toEqual([]);
   return release;
+}
+
+/** A task counts as running, and joins its virtual IP, once it is healthy. */
+async function expectEarlyProbe(service: string): Promise<void> {
+  const times = await onServer(`set -e
+    container=$(docker ps -qf label=com.docker.swarm.service.name=shop_${service} -f health=healthy | head -n 1)
+    docker inspect -f '{{json .State.StartedAt}}' $container
+    docker inspect -f '{{json .Status.Timestamp}}' $(docker inspect -f '{{index .Config.Labels "com.docker.swarm.task.id"}}' $container)`);
+  const [startedAt = Number.NaN, runningAt = Number.NaN] = times.split('\n').map((time) => Date.parse(JSON.parse(time)));
+  log(`${service} ran ${runningAt - startedAt} ms after its container had started`);
+  expect(runningAt - startedAt, service).toBeLessThan(DEFAULT_INTERVAL_MS);
 }
 
 async function expectTraffic(): Promise<void> {
@@ -175,6 +190,7 @@ describe("the README's commands on a bare server", { timeout: 40 * MINUTE }, () 
     const modes = await onServer("docker service inspect -f '{{.Spec.EndpointSpec.Mode}}' shop_db shop_api shop_web");
     expect(modes).toBe('vip\nvip\nvip');
     await expectTraffic();
+    await expectEarlyProbe('api');
     expect(await responds('vm1', '/', 9000), 'the loopback port').toBe(false);
   });
 
@@ -197,6 +213,7 @@ describe("the README's commands on a bare server", { timeout: 40 * MINUTE }, () 
 
   it('step 6: release a good version, and withdraw a crashing one, without a failed request', async () => {
     expect(await releaseUnderLoad('serve', '8080', 'v2')).toMatchObject({ code: 0 });
+    await expectEarlyProbe('web');
     expect(await releaseUnderLoad('false')).toMatchObject({ code: 1 });
     expect(await onServer("docker service ps --no-trunc --format '{{.Error}}' shop_web")).toContain(
       'non-zero exit (1)',
