@@ -1,7 +1,6 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { parse, parseDocument } from 'yaml';
+import { shortenProbation } from '../support/hosts/probation.ts';
 import { startTeamSite, type TeamSite } from '../support/hosts/team-site.ts';
 import { buildRelease } from '../support/released-source.ts';
 import { removeFolder } from '../support/remove-folder.ts';
@@ -25,15 +24,6 @@ const tasks = async () => ({ web: await site.tasksOf('shop_web'), worker: await 
 const entry = () => parse(site.read('clusters/prod.yaml')).spec.stacks[0];
 const status = async () =>
   JSON.parse(await site.hosts.on('s1', 'cat', '/var/lib/skep-controller/status/prod.json')).status;
-
-/** The controller stays compatible with 0.9 for one minute instead of ten. */
-function shortenProbation(directory: string): void {
-  const chunks = readdirSync(join(directory, 'dist/bundle')).map((name) => join(directory, 'dist/bundle', name));
-  const file = chunks.find((chunk) => readFileSync(chunk, 'utf8').includes('VERSION_PROBATION_MS = ')) ?? '';
-  const text = readFileSync(file, 'utf8');
-  expect(text).toContain('VERSION_PROBATION_MS = 6e5');
-  writeFileSync(file, text.replace('VERSION_PROBATION_MS = 6e5', 'VERSION_PROBATION_MS = 6e4'));
-}
 
 beforeAll(async () => {
   release = buildRelease('4105110e');

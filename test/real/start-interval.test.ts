@@ -9,6 +9,9 @@ const IMAGE = 'localhost:1/app:1';
 /** `notes` has a volume, so it stops first. The check of `early` passes eight seconds before it listens. */
 const SERVICES = ['notes', 'early'] as const;
 
+/** Shell code that uses this much CPU time, however fast the machine is. */
+const burn = (seconds: number): string => `(ulimit -t ${seconds}; while :; do :; done)`;
+
 describe("health checks with Docker's default interval, on one real node", () => {
   let site: Awaited<ReturnType<typeof startOneNodeSite>>;
 
@@ -59,4 +62,32 @@ describe("health checks with Docker's default interval, on one real node", () =>
     expectNoFailure('1', async () =>
       expect(await site.skep(['rollback', 'probes', '--yes-i-know', 'probes'])).toMatchObject({ code: 0 }),
     ));
+
+  // Docker pauses between the end of one probe and the next, so the start gets more than half of the core.
+  it('do not starve a start on one core, even if they are costly', async () => {
+    const app = {
+      image: IMAGE,
+      entrypoint: ['sh', '-c', `${burn(4)}; exec caddy respond --listen :8080`],
+      healthcheck: { test: `${burn(2)}; wget -qO /dev/null http://127.0.0.1:8080/` },
+      deploy: { endpoint_mode: 'dnsrr', resources: { limits: { cpus: '1' } } },
+    };
+    const project = join(site.cluster.workspace.specs, '../costly');
+    await mkdir(project, { recursive: true });
+    await writeFile(join(project, 'compose.yaml'), JSON.stringify({ services: { app } }));
+    expect(await site.skep(['deploy', 'probes', project, '--yes'])).toMatchObject({ code: 0 });
+
+    const ids = (await site.cluster.swarm('ps', '-aqf', 'name=costly_app')).split('\n');
+    expect(ids).toHaveLength(1);
+    const [{ Config, HostConfig, State }] = JSON.parse(await site.cluster.swarm('inspect', ...ids));
+    expect([Config.Healthcheck.StartInterval, HostConfig.NanoCpus]).toEqual([1e9, 1e9]);
+    const probes = (State.Health.Log as readonly { ExitCode: number; End: string }[]).map(({ ExitCode, End }) => ({
+      hasPassed: ExitCode === 0,
+      endedMs: Date.parse(End) - Date.parse(State.StartedAt),
+    }));
+    console.log(JSON.stringify(probes));
+    // A failed probe has competed with the start.
+    expect(probes[0]?.hasPassed).toBe(false);
+    // It takes about 10 s on an idle machine. Without a start interval, the first probe would only begin at 30 s.
+    expect(probes.find(({ hasPassed }) => hasPassed)?.endedMs).toBeLessThan(30_000);
+  });
 });
