@@ -128,6 +128,8 @@ export type ServiceVersions = Readonly<Record<string, ServiceSettings>>;
 export interface DeclaredSpec {
   /** Field → a digest of its value. */
   readonly fields: Readonly<Record<string, string>>;
+  /** The digest of `healthcheck` without its start interval, if it has one. */
+  readonly olderHealthcheck?: string;
   readonly constraints: readonly string[];
   /** Only those that operators may also add to the running service. */
   readonly labels: Readonly<Record<string, string>>;

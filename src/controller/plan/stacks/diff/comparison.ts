@@ -73,6 +73,9 @@ export function differingFields(
   if (!declaredSpec || !running) return images;
   const names = new Set([...Object.keys(declaredSpec.fields), ...Object.keys(running.fields)]);
   if (declared.isLive || isScheduled(service.labels)) names.delete(REPLICAS_FIELD);
+  // A client or manager before Docker 25 drops a start interval, which is not worth a restart.
+  const lacksInterval = declaredSpec.olderHealthcheck && declaredSpec.olderHealthcheck === running.fields.healthcheck;
+  if (lacksInterval && service.labels[LABEL.deployed] === declared.hash) names.delete('healthcheck');
   const fields = [
     ...[...names].filter((name) => declaredSpec.fields[name] !== running.fields[name]),
     ...((verified?.networks ?? running.networks) === running.networks ? [] : ['networks']),

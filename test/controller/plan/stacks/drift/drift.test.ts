@@ -1,11 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../../src/base/result.ts';
+import { declaredSpecsOf } from '../../../../../src/compose/declared-spec.ts';
 import { situationOf } from '../../../../../src/controller/plan/situation.ts';
 import { driftDifferences } from '../../../../../src/controller/plan/stacks/drift/drift.ts';
 import { planStacks } from '../../../../../src/controller/plan/stacks/stacks.ts';
 import type { Intent } from '../../../../../src/model/record.ts';
 import type { DesiredService, ObservedStack } from '../../../../../src/model/stack.ts';
 import type { StackRecord } from '../../../../../src/model/stack-record.ts';
+import { specFieldsOf } from '../../../../../src/model/swarm/spec-fields.ts';
 import type { ServiceView, StackFacts, TaskView } from '../../../../../src/model/swarm/swarm-view.ts';
 import { aDesired, anInfrastructure, aService, aTask, START } from '../../../../support/planner/builders.ts';
 import { aSituation, FACTS } from '../../../../support/planner/worlds.ts';
@@ -260,5 +262,23 @@ describe('an image that differed before skep was upgraded', () => {
   ])('is not reported as drift when Docker normalizes %s to %s', (image, running) => {
     const same = plan({ declared: { image }, service: { image: running }, facts: { specHash: 's1' } });
     expect(same).toMatchObject({ state: 'Healthy', steps: [], shown: [] });
+  });
+});
+
+describe('a health check with a start interval', () => {
+  const CHECK = { Test: ['CMD', 'check'], StartPeriod: 30e9, StartInterval: 250e6 };
+  const specWith = (Healthcheck: object) => ({ Name: 'shop_web', TaskTemplate: { ContainerSpec: { Healthcheck } } });
+
+  it.each([
+    ['has not drifted if Docker 24 drops that interval', { StartInterval: undefined }, []],
+    ['has drifted with another one', { StartInterval: 1e9 }, ['~ differs from its files: healthcheck']],
+    ['has drifted if more is missing', { StartInterval: 0, StartPeriod: 0 }, ['~ differs from its files: healthcheck']],
+  ])('%s', (_, change, expected) => {
+    const { shown, steps = [] } = plan({
+      stackRecord: VERIFIED,
+      look: { specs: declaredSpecsOf([specWith(CHECK)]) },
+      spec: { fields: specFieldsOf(specWith({ ...CHECK, ...change })) },
+    });
+    expect([shown, steps.length]).toEqual([expected, expected.length]);
   });
 });
