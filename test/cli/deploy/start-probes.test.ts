@@ -109,6 +109,17 @@ describe('the start interval of a health check', () => {
     expect(output()).toMatch(/routed: .* after 30s: let its healthcheck send it a request/);
   });
 
+  it('is not supplied for such a check behind Traefik, or on the host network', async () => {
+    const worker = { ...API, healthcheck: { test: 'pgrep java' } };
+    const labels = { 'traefik.http.routers.shop.rule': 'Host(`shop.test`)' };
+    const { release } = await aProbedProject({
+      container: { ...worker, labels },
+      service: { ...worker, deploy: { labels } },
+      host: { ...worker, network_mode: 'host' },
+    });
+    expect(await release()).toEqual({ container: NONE, service: NONE, host: NONE });
+  });
+
   it.each([
     ['only its image has the check', { deploy: { replicas: 2 } }],
     ['it lacks a start period', { healthcheck: { test, start_interval: '1s' } }],

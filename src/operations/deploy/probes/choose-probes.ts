@@ -2,6 +2,8 @@ import type { Project } from '../../../compose/project/load-project.ts';
 import { dependenciesOf } from '../../../compose/service-needs.ts';
 import { desiredFrom, type StackFile } from '../../../compose/stack-file.ts';
 import { withStartProbes } from '../../../compose/start-probes.ts';
+import { hasTraefikLabels } from '../../../compose/traefik.ts';
+import { usesHostNetwork } from '../../../compose/translate/update-order.ts';
 import { describeDuration, durationMs } from '../../../model/cluster-spec/duration.ts';
 import type { StartProbe, StartProbes } from '../../../model/start-probes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -72,10 +74,13 @@ const isApplicationCheck = (key: string, check: CheckTiming, file: StackFile): b
 
 /** Only the wait for the first probe keeps clients away from such a service until it listens. */
 function reliesOnDelay(key: string, check: CheckTiming, { draft, file, project }: ProbeInputs): boolean {
-  const { ports, expose } = project.services.get(key)?.value ?? {};
+  const { ports, expose, labels = {} } = project.services.get(key)?.value ?? {};
+  const service = file.services[key] ?? {};
   const hasClients =
     [ports, expose].some((list) => Array.isArray(list) && list.length > 0) ||
-    (proposedEntryOf(draft).routes ?? []).some(({ service }) => service === key) ||
+    (proposedEntryOf(draft).routes ?? []).some((route) => route.service === key) ||
+    [labels, service.deploy?.labels ?? {}].some((each) => hasTraefikLabels({ labels: each })) ||
+    usesHostNetwork(service, file) ||
     Object.values(file.services).some((other) => dependenciesOf(other).includes(key));
   return hasClients && checksOnlyProcess(check);
 }
