@@ -165,6 +165,18 @@ describe('skep create --provider aws', () => {
     expect(failpoint).not.toHaveBeenCalled();
   });
 
+  it('continues with a spec of skep 0.11, which has no rollout.moveData', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create();
+    const path = join(aws.dir, 'clusters/prod.yaml');
+    const older = readFileSync(path, 'utf8').replace(/ *rollout:\n *moveData: true\n/, '');
+    expect(older).not.toContain('moveData');
+    writeFileSync(path, older);
+    expect(await aws.create()).toMatchObject({ code: 0 });
+    expect(readFileSync(path, 'utf8')).toBe(older);
+    expect(await aws.create('prod', '--set spec.rollout.moveData=true')).toMatchObject({ code: 2 });
+  });
+
   it('keeps the Docker version that an earlier default gave the cluster when it is repeated', async () => {
     const aws = await openEmptyAccount();
     await aws.create('prod', '--set spec.engine.version="28.5"');

@@ -6,6 +6,7 @@ import {
   isDraftForAws,
   lacksAgent,
   namesEngineVersion,
+  namesMoveData,
   previewDraft,
 } from '../../install/aws/launch-spec.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
@@ -87,12 +88,15 @@ export async function createCluster(
 function isRepeated(draft: SpecDraft, { document: { spec } }: LocatedSpec, flags: LaunchFlags): boolean {
   if (!spec?.spec.aws || !runsOnInstance(spec) || !hasAwsSettings(spec, flags)) return false;
   const wanted = checkSpec(draft.shown, previewDraft(draft, spec.spec.aws.region), draft.name);
-  // An earlier skep wrote another default.
+  // An earlier skep wrote other defaults.
   const { version } = (namesEngineVersion(draft.text) ? wanted : spec).spec.engine;
+  const { moveData } = (namesMoveData(draft.text) ? wanted : spec).spec.rollout;
+  const { moveData: _default, ...others } = wanted.spec.rollout;
+  const rollout = { ...others, ...(moveData !== undefined && { moveData }) };
   // skep 0.8 did not write the log rotation.
   const { 'log-opts': _, ...olderConfig } = wanted.spec.engine.config;
   return [wanted.spec.engine.config, olderConfig].some((config) =>
-    isSameJson({ ...wanted.spec, engine: { version, config }, aws: null }, { ...spec.spec, aws: null }),
+    isSameJson({ ...wanted.spec, engine: { version, config }, rollout, aws: null }, { ...spec.spec, aws: null }),
   );
 }
 

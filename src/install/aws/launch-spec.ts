@@ -53,6 +53,8 @@ export function lacksAgent(text: string): boolean {
 /** Whether the operator chose the Docker version, as opposed to skep's default. */
 export const namesEngineVersion = (text: string): boolean => Boolean(specIn(text).engine?.version);
 
+export const namesMoveData = (text: string): boolean => specIn(text).rollout?.moveData !== undefined;
+
 const specIn = (
   text: string,
 ): {
@@ -103,7 +105,7 @@ export function completeDraft(
   return changeText(text, name, [
     ...(namesEngineVersion(text) ? [] : [{ path: 'spec.engine.version', value: DEFAULT_DOCKER_VERSION }]),
     ...(hasLogSettings ? [] : [{ path: 'spec.engine.config.log-opts', value: LOG_ROTATION }]),
-    ...(specIn(text).rollout?.moveData === undefined ? [{ path: 'spec.rollout.moveData', value: true }] : []),
+    ...(namesMoveData(text) ? [] : [{ path: 'spec.rollout.moveData', value: true }]),
     { path: 'spec.controller.runsOn', value: 'Instance' },
     { path: 'spec.aws', value: aws },
   ]).text;
