@@ -37,6 +37,8 @@ export function parseChanges(assignments: readonly Assignment[], located?: Locat
       );
     if (path === 'metadata.name') throw badInput(`${path} is set by the first argument of create`);
     if (path === 'apiVersion' || path === 'kind') throw badInput(`${path} cannot be changed`);
+    // YAML reads 29.10 as the number 29.1, and the shell removes the quotes that would prevent that.
+    if (/^(spec\.)?engine\.version$/.test(path) && /^\d+\.\d+$/.test(value)) return { path, value };
     try {
       return { path, value: parse(value, { logLevel: 'error' }) as unknown };
     } catch (error) {

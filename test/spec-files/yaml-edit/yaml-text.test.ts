@@ -104,6 +104,12 @@ describe('setting a value', () => {
     ).toContain('x: "yes: no"');
   });
 
+  it.each(['engine.version', 'spec.engine.version'])('keeps the digits of %s, which is never a number', (path) => {
+    const valuesOf = (...values: string[]) =>
+      parseChanges(values.map((value) => ({ path, value }))).map(({ value }) => value);
+    expect(valuesOf('29.10', '"29.10"', '29.10.2', 'null')).toEqual(['29.10', '29.10', '29.10.2', null]);
+  });
+
   it('parses values as YAML, and refuses to change the cluster name', () => {
     expect(parseChanges([{ path: 'a', value: '["8080:80"]' }])).toEqual([{ path: 'a', value: ['8080:80'] }]);
     expect(() => parseChanges([{ path: 'metadata.name', value: 'b' }])).toThrow('the first argument of create');
