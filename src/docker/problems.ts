@@ -44,6 +44,10 @@ export function toProblem(error: unknown, subject: string): Problem {
 
 function problemFromResponse(error: EngineError, subject: string): Problem {
   const detail = oneLine(error.message);
+  // moby, api/server/middleware/version.go. Its own advice, to upgrade the client, suggests the docker command.
+  const droppedApi = /client version (\S+) is too old/.exec(detail)?.[1];
+  if (droppedApi)
+    return { kind: 'refused', field: null, detail: `Docker no longer accepts API ${droppedApi}: upgrade skep` };
   switch (error.status) {
     case 404:
       return { kind: 'gone', what: subject };

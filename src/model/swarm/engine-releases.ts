@@ -40,6 +40,6 @@ export function defaultReleaseAmong(offered: readonly string[]): string | undefi
 }
 
 /** The newest Docker in test/support/vm-lab/recorded, which has its rules and tables on a real kernel. */
-const NEWEST_RECORDED_VERSION = '29.8.1';
+export const NEWEST_RECORDED_VERSION = '29.8.1';
 
 export const hasUnknownInternals = (version: string): boolean => compareVersions(version, NEWEST_RECORDED_VERSION) > 0;

@@ -300,6 +300,14 @@ describe('the swarm checks of skep doctor', () => {
     ]);
   });
 
+  it('name the limit of the network checks on a newer Docker, without a warning', () => {
+    const seen = withMembers(() => ({ engineVersion: '99.0.0' }));
+    expect(wrongIn(seen)).toEqual([]);
+    expect(checkSwarm(seen, START)).toContainEqual(
+      expect.objectContaining({ check: 'engine', effect: expect.stringContaining('NetworkFaultUnverified') }),
+    );
+  });
+
   it('never treat a missing response as healthy', () => {
     expect(wrongIn(withServers({ error: 'timed out', network: null }))).toMatchObject([
       { saw: 'cannot check w1, because Docker is not reachable there over SSH: timed out' },

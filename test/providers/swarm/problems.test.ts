@@ -39,6 +39,11 @@ describe('toProblem', () => {
     expect(told(new EngineError(500, live))).toMatch(/^live-restore is enabled on s1, .*: systemctl reload docker$/);
   });
 
+  it('advises a newer skep for an engine that has dropped its API version', () => {
+    const message = 'client version 1.52 is too old. Minimum supported API version is 1.60, please upgrade your client';
+    expect(describeProblem(toProblem(new EngineError(400, message), 's1'))).toMatch(/1\.52.*: upgrade skep$/);
+  });
+
   it('redacts tokens and keys', () => {
     const problem = toProblem(new EngineError(400, 'bad token SWMTKN-1-abc123-def456, key SWMKEY-1-xyz/789'), 'it');
     expect(JSON.stringify(problem)).not.toMatch(/abc123|def456|xyz/);

@@ -2,7 +2,11 @@ import { REMEDIATION_COMMANDS, UNNAMED_CLUSTER } from '../../../model/commands.t
 import { formatList } from '../../../model/network/detect-faults.ts';
 import type { NetworkRemediation } from '../../../model/network.ts';
 import { engineBugOf, isInReleaseRange } from '../../../model/swarm/engine-bugs.ts';
-import { DEFAULT_DOCKER_VERSION } from '../../../model/swarm/engine-releases.ts';
+import {
+  DEFAULT_DOCKER_VERSION,
+  hasUnknownInternals,
+  NEWEST_RECORDED_VERSION,
+} from '../../../model/swarm/engine-releases.ts';
 import { raftOf } from '../../../model/swarm/quorum.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { plural } from '../../../report/words.ts';
@@ -161,6 +165,21 @@ function checkEngineVersions({ members }: SwarmView): readonly SwarmFinding[] {
           remediations: [{ description: 'upgrade the older engines one server at a time, draining each first' }],
         }
       : { check: 'engine', level: 'ok', saw: `Docker ${[...hostsByVersion.keys()].join()} on all servers` },
+    ...unknownInternalsFindings(engines),
+  ];
+}
+
+/** Not a warning, because the operator has nothing to correct. */
+function unknownInternalsFindings(engines: readonly { hostname: string; version: string }[]): readonly SwarmFinding[] {
+  const names = engines.flatMap(({ hostname, version }) => (hasUnknownInternals(version) ? hostname : []));
+  if (names.length === 0) return [];
+  return [
+    {
+      check: 'engine',
+      level: 'ok',
+      saw: `Docker on ${formatList(names)} is newer than ${NEWEST_RECORDED_VERSION}, the last version whose network rules skep knows`,
+      effect: 'A fault in those rules is only the notice NetworkFaultUnverified, until a request fails.',
+    },
   ];
 }
 
