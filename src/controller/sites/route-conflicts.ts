@@ -23,7 +23,8 @@ function portProblemOf(services: readonly DesiredService[], routes: readonly Rou
   const { publisher, port, because } = conflict;
   // skep unpublishes the port that a route leads to, so this one is another.
   const own = routes.find(({ service }) => service === publisher.name);
-  return own
+  // A route speaks plain HTTP, so it cannot lead to the port that serves the service's own HTTPS.
+  return own && port !== '443/tcp'
     ? `the route ${own.host} leads to port ${own.port} of ${own.service}, which publishes another of its ports as ${port}: correct the route's port, or unpublish ${port}`
     : `${because}: unpublish it, or remove the routes`;
 }

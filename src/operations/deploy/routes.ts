@@ -88,7 +88,8 @@ export function assertRoutable(routes: Routes, { services }: StackFile): void {
   );
   if (!conflict) return;
   // A route speaks plain HTTP, so it cannot lead to the port that serves the project's own HTTPS.
-  if (conflict.publisher.ports.includes('443/tcp'))
+  const isRoutedToHttps = routes.some(({ service, port }) => service === conflict.publisher.name && port === 443);
+  if (isRoutedToHttps || conflict.publisher.ports.includes('443/tcp'))
     throw badInput(
       `${conflict.because}. To keep the project's own HTTPS, leave out --route, and remove the stack's earlier routes with --remove-route. To let skep serve HTTPS instead, remove the TLS settings of ${conflict.publisher.name} and any certbot service, route the host to its HTTP port, and list only its other ports under "ports: !override" in compose.skep.yaml: see docs/guides/nginx.md. Nothing was written.`,
     );

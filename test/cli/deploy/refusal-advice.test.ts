@@ -106,6 +106,16 @@ const CASES: readonly Case[] = [
     fix: {},
   },
   {
+    advice: 'route the host to its HTTP port',
+    web: { ...IMAGE, ports: ['80:80', '443:443'] },
+    flags: [...ROUTE, 'shop.test=web:443'],
+    fix: {
+      files: { 'compose.skep.yaml': 'services: {web: {ports: !override []}}' },
+      flags: [...ROUTE, 'shop.test=web:80'],
+    },
+    entry: { routes: [{ port: 80 }] },
+  },
+  {
     advice: '"ports: !override" in compose.skep.yaml',
     web: { ...IMAGE, ports: ['80:80', '443:443', '22:22'] },
     flags: [...ROUTE, 'shop.test=web:80'],

@@ -218,6 +218,8 @@ describe('a spec with routes', () => {
     Object.assign(cluster.sim.ports, { routes: { observe: expect.unreachable, sync: expect.unreachable } });
     await cluster.deploy({ web: { image: 'web:1', ports: [{ target: 8080, published: 80 }] } }, 120_000);
     expect(cluster.stack()?.because).toContain("correct the route's port");
+    await cluster.deploy({ web: { image: 'web:1', ports: [{ target: 443, published: 443 }] } });
+    expect(cluster.stack()?.because).toContain('unpublish it, or remove the routes');
     await cluster.deploy({ web: { image: 'web:1' }, lb: { image: 'lb:1', ports: [{ target: 80, published: 443 }] } });
     expect(cluster.stack()?.because).toContain('shop_lb publishes port 443/tcp');
     await cluster.deploy({ app: { image: 'web:1' } });
