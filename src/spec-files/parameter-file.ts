@@ -34,10 +34,14 @@ const errorAt = (file: string, { line, column }: Position, reason: string) =>
 
 /** Quotes and comments are those of an env file, but `$` and escape sequences are literal. */
 function fromLines(bytes: Buffer, file: string): Entries {
+  const lines = decodeText(bytes).split('\n');
   try {
-    return [...envAssignments(bytes, file)].map(({ name, nameAt, rawValue, quote }) => {
+    return [...envAssignments(bytes, file)].map(({ name, nameAt, valueAt, rawValue, quote }) => {
       if (!NAME.test(name)) throw new EnvFileError(file, nameAt, NAME_RULE);
-      return [name, quote ? rawValue : rawValue.replace(/\s+#.*/, '')];
+      if (quote) return [name, rawValue];
+      // The raw value lacks the spaces before it, which set off a comment after an empty value.
+      const isComment = /^\s#(\s|$)/.test(lines[valueAt.line - 1]?.slice(valueAt.column - 2) ?? '');
+      return [name, isComment ? '' : rawValue.replace(/\s+#.*/, '')];
     });
   } catch (error) {
     throw error instanceof EnvFileError
