@@ -71,7 +71,7 @@ export const runProgram: RunProgram = (program, args, { env, input = '', limitMs
   });
 
 /** Resolves the binary on skep's PATH, because the child's PATH may be a Compose file's variable. */
-function resolveOnPath(program: string): string {
+export function resolveOnPath(program: string): string {
   for (const directory of (process.env.PATH ?? '').split(delimiter)) {
     const path = join(directory, program);
     try {
