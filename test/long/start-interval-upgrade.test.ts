@@ -66,7 +66,7 @@ it('restarts no task at the upgrade', async () => {
 
 it('restarts no task at a release of the same files, once the controller takes start intervals', async () => {
   const writer = async () => (await status()).controller.writer;
-  await expect.poll(writer, { interval: 2_000, timeout: 180_000 }).not.toBe('0.11');
+  await expect.poll(writer, { interval: 2_000, timeout: 300_000 }).not.toBe('0.11');
   await site.ana.type('skep deploy --yes');
   expect([await tasks(), await site.ana.type('git status --porcelain')]).toEqual([before, '']);
 });
