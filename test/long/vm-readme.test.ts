@@ -123,7 +123,9 @@ async function expectEarlyProbe(service: string): Promise<void> {
     container=$(docker ps -qf label=com.docker.swarm.service.name=shop_${service} -f health=healthy | head -n 1)
     docker inspect -f '{{json .State.StartedAt}}' $container
     docker inspect -f '{{json .Status.Timestamp}}' $(docker inspect -f '{{index .Config.Labels "com.docker.swarm.task.id"}}' $container)`);
-  const [startedAt = Number.NaN, runningAt = Number.NaN] = times.split('\n').map((time) => Date.parse(JSON.parse(time)));
+  const [startedAt = Number.NaN, runningAt = Number.NaN] = times
+    .split('\n')
+    .map((time) => Date.parse(JSON.parse(time)));
   log(`${service} ran ${runningAt - startedAt} ms after its container had started`);
   expect(runningAt - startedAt, service).toBeLessThan(DEFAULT_INTERVAL_MS);
 }
