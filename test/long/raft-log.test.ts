@@ -14,10 +14,13 @@ import { NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/rea
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
 import {
   createWorkspace,
+  launcher,
   startController,
   startSkep,
   type Workspace,
 } from '../support/real-cluster/controller-process.ts';
+import { buildRelease } from '../support/released-source.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /**
  * dockerd's memory while a config as large as a cluster record is rewritten. Controllers set the Raft settings. The other tests run
@@ -38,6 +41,7 @@ const workspaces: Workspace[] = [];
 const tunnels: ChildProcess[] = [];
 let outer: RealEngine;
 let hosts: Hosts;
+let release: ReturnType<typeof buildRelease>;
 let revision = 0;
 
 const settingsOn = (server: string): Promise<string> =>
@@ -59,7 +63,7 @@ async function reconcile(
   workspace: Workspace,
   managers: readonly string[],
   settings: string,
-  swarm = {},
+  { swarm = {}, program = launcher } = {},
 ): Promise<void> {
   const machines = managers.map((name) => ({ name, ssh: hosts.addressOf(name), pool: 'managers' }));
   const document = {
@@ -74,7 +78,7 @@ async function reconcile(
     },
   };
   await workspace.commit('prod.yaml', stringify(document));
-  const controller = startController(workspace, outer.dockerHost);
+  const controller = startController(workspace, outer.dockerHost, {}, [], program);
   const [first = ''] = managers;
   try {
     await eventually(`the settings are ${settings}`, LIMIT_MS, async () => (await settingsOn(first)) === settings);
@@ -137,6 +141,7 @@ async function openManager(server: string) {
 }
 
 beforeAll(async () => {
+  release = buildRelease('73b0cb9f');
   outer = await startEngine('raft-log');
   hosts = await startHosts(outer, ['aged', 'unmanaged', 'm1', 'm2', 'm3'], { image: NODE_IMAGES.newest, subnet: 1 });
 });
@@ -145,6 +150,7 @@ afterAll(async () => {
   for (const workspace of workspaces) await workspace.remove();
   await hosts?.remove();
   await outer?.down();
+  if (release) await removeFolder(release.directory);
 });
 
 describe('the Raft log', () => {
@@ -152,20 +158,16 @@ describe('the Raft log', () => {
   let aged: { readonly manager: Manager; readonly residentAtStart: number; readonly loweredAt: number };
   let workspace: Workspace;
 
-  it("holds every write with Docker's defaults, until a controller lowers the settings", async () => {
-    await hosts.docker('aged', 'swarm', 'init');
+  it('holds every write on a swarm of skep 0.11, until the upgraded controller lowers the settings', async () => {
+    const upgraded = await newWorkspace();
+    await reconcile(upgraded, ['aged'], SETTINGS.docker, { program: join(release.directory, 'bin/skep.js') });
     const manager = await openManager('aged');
     const start = await manager.measure('at the start');
     await manager.write(WRITES);
     const { resident } = await manager.measure(`after ${WRITES} writes with Docker's defaults`);
     expect(resident - start.resident).toBeGreaterThan(2 * MAX_GROWTH_MB);
-    const adopted = await newWorkspace();
-    const flags = ['-F', hosts.sshConfig, '--name', 'prod', '--yes-i-know', 'prod'];
-    const adoption = startSkep(adopted, ['adopt', hosts.addressOf('aged'), ...flags]);
-    expect(await adoption.ended, adoption.log()).toBe(0);
     expect(await settingsOn('aged')).toBe(SETTINGS.docker);
-    // Docker's default address pool differs from skep's, and cannot be changed.
-    await reconcile(adopted, ['aged'], SETTINGS.oneManager, { addressPools: ['10.0.0.0/8'] });
+    await reconcile(upgraded, ['aged'], SETTINGS.oneManager);
     aged = { manager, residentAtStart: start.resident, loweredAt: Date.now() };
   });
 
@@ -219,6 +221,17 @@ describe('the Raft log', () => {
       20_000,
       async () => (await manager.measure('after the command')).heap < 120,
     );
+  });
+
+  it('is shortened on an adopted swarm, but not by the adoption itself', async () => {
+    const adopted = await newWorkspace();
+    const before = await settingsOn('unmanaged');
+    const flags = ['-F', hosts.sshConfig, '--name', 'prod', '--yes-i-know', 'prod'];
+    const adoption = startSkep(adopted, ['adopt', hosts.addressOf('unmanaged'), ...flags]);
+    expect(await adoption.ended, adoption.log()).toBe(0);
+    expect(await settingsOn('unmanaged')).toBe(before);
+    // Docker's default address pool differs from skep's, and cannot be changed.
+    await reconcile(adopted, ['unmanaged'], SETTINGS.oneManager, { swarm: { addressPools: ['10.0.0.0/8'] } });
   });
 
   it('returns the memory of the aged swarm within ten minutes', { timeout: 2 * RECOVERY_MS }, async () => {
