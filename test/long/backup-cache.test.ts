@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { DataAction } from '../../src/model/data/data-work.ts';
 import type { Snapshot } from '../../src/model/data/snapshot.ts';
-import { RESTIC_IMAGE } from '../support/engine/backup-harness.ts';
+import { PASSWORD, RESTIC_IMAGE } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { type FileHarness, startFileHarness, succeeded, volume } from '../support/engine/file-harness.ts';
 
 const BACKUP = { kind: 'backup', way: 'files' } as const;
+const POSTGRES_IMAGE = 'skep-test-postgres:1';
 let harness: FileHarness;
 /** The same repository, through a server that logs each request. */
 let to: string;
@@ -18,9 +19,9 @@ async function inCache(script: string): Promise<string> {
 }
 const cachedFiles = () => inCache('find . -type f -path "./*/*/*/*"');
 
-async function requestsOf(action: DataAction): Promise<readonly string[]> {
+async function requestsOf(action: DataAction, service = 'wiki'): Promise<readonly string[]> {
   await inStore(': >/tmp/requests');
-  succeeded(await harness.work('wiki', action, { to }));
+  succeeded(await harness.work(service, action, { to }));
   const requests = (await inStore('cat /tmp/requests')).match(/(GET|HEAD|POST|DELETE) \/\S*/g) ?? [];
   console.log(`${JSON.stringify(action)}: ${requests.length} requests`);
   return requests;
@@ -90,6 +91,22 @@ describe("restic's cache", () => {
     );
     expect((await harness.work('wiki', BACKUP)).problem).not.toBeNull();
     await inStore('cp -a /tmp/intact/data /data/');
+  });
+
+  it('lets both copies of a frozen backup take at most 80 requests', async () => {
+    expect((await requestsOf({ ...BACKUP, freeze: true })).length).toBeLessThanOrEqual(80);
+  });
+
+  it('lets a dump take at most 40 requests, however many snapshots and index files the repository has', async () => {
+    await harness.image('postgres', POSTGRES_IMAGE);
+    harness.declare('db');
+    await harness.task('db', '-e', 'POSTGRES_USER=shop', '-e', 'POSTGRES_PASSWORD=secret', POSTGRES_IMAGE);
+    const age = `for n in $(seq 40); do echo $n | restic -q -r ${harness.port.store.to} backup --stdin --host other; done`;
+    await harness.docker('exec', '-e', `RESTIC_PASSWORD=${PASSWORD}`, 'store', 'sh', '-ec', age);
+    const dump = { kind: 'backup', way: 'postgres' } as const;
+    // The first job fills the cache.
+    expect((await requestsOf(dump, 'db')).length).toBeGreaterThan(80);
+    expect((await requestsOf(dump, 'db')).length).toBeLessThanOrEqual(40);
   });
 
   it('is deleted and not used on a disk with less than 2 GB free', async () => {
