@@ -36,6 +36,20 @@ function giveController({ world }: Site, path: string, content: string): void {
 }
 
 describe('skep init --replace', () => {
+  it.each([
+    ['waits for the failover if the lost server still holds the lease', 's3', 0, 's4 has replaced s1'],
+    ['changes nothing if that failover does not come', 's1', 1, 'Nothing was changed'],
+  ])('%s', async (_, nextLeader, code, text) => {
+    const site = await afterLoss();
+    site.world.leader = 's1';
+    const ended = site.type(REPLACE, 'yes');
+    await expect.poll(site.output).toContain('Waiting for another manager');
+    expect(site.world.changes).toEqual([]);
+    site.world.leader = nextLeader;
+    await site.clock.step(80_000);
+    expect([await ended, site.output()]).toEqual([code, expect.stringContaining(text)]);
+  });
+
   it('is advised by the refusal without it, and exchanges the entry after one question', async () => {
     const site = await afterLoss();
     expect([await site.type('init s4', 'yes'), site.world.changes]).toEqual([1, []]);

@@ -1,11 +1,13 @@
 import { CliError } from '../../base/exit.ts';
-import { describeAbsence, findCopies, type ManagerCopy, type Managers } from '../../install/managers/find-copies.ts';
+import {
+  describeAbsence,
+  FAILOVER,
+  findCopies,
+  type ManagerCopy,
+  type Managers,
+} from '../../install/managers/find-copies.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-
-/** A dead leader is replaced within one lease time plus a Raft election. */
-const FAILOVER_TIMEOUT_MS = 75_000;
-const POLL_MS = 1_000;
 
 /**
  * Returns the copy on which a command runs: the leader or, without a quorum, an observer. Waits during a failover.
@@ -13,7 +15,7 @@ const POLL_MS = 1_000;
  */
 export async function waitForCopy(managers: Managers, context: CliContext, preferred?: string): Promise<ManagerCopy> {
   const { clock, signal } = context;
-  const deadline = clock.monotonic() + FAILOVER_TIMEOUT_MS;
+  const deadline = clock.monotonic() + FAILOVER.timeoutMs;
   for (let polls = 0; ; polls++) {
     const found = await findCopies(managers, context);
     const observers = found.copies.filter(({ report }) => report?.role === 'observer');
@@ -23,6 +25,6 @@ export async function waitForCopy(managers: Managers, context: CliContext, prefe
       !found.deniedLeader && found.copies.some(({ report }) => report !== null && report.role !== 'excluded');
     if (!isFailover || clock.monotonic() >= deadline) throw new CliError(describeAbsence(managers, found));
     if (polls === 0) printStderr(context, `${managers.cluster} has no leader at the moment. Waiting for one.`);
-    await clock.sleep(POLL_MS, signal);
+    await clock.sleep(FAILOVER.pollMs, signal);
   }
 }

@@ -96,6 +96,9 @@ async function addUnlistedLeader(managers: Managers, standby: string, leader: st
   managers.servers.add({ name: leader, ssh: route.ssh, hostKey });
 }
 
+/** A dead leader is replaced within one lease time plus a Raft election. */
+export const FAILOVER = { timeoutMs: 75_000, pollMs: 1_000 } as const;
+
 /** The servers that `findCopies` logs in to first. */
 export function serversToAsk({ machines }: Managers): readonly string[] {
   const inPool = machines.filter(({ pool }) => pool === MANAGERS);

@@ -20,7 +20,7 @@ import { printable } from '../../report/printable.ts';
 import { specIn } from '../../spec-files/delivery/cluster-files.ts';
 import { documentFor, type InitDeps } from './connect.ts';
 import { type InitFacts, type Replacement, refusal } from './facts.ts';
-import { readController, reasonTooOld } from './installed-controller.ts';
+import { readController, reasonTooOld, waitForFailover } from './installed-controller.ts';
 import { describeLostQuorum, reasonNotLost } from './judge-lost-server.ts';
 
 /** Gathers the evidence about the server that `--replace` names, before skep logs in to the new one. Changes nothing. */
@@ -76,7 +76,9 @@ async function gatherEvidence(
     ]);
 
   const { survivors, unreachable, members } = await findSurvivors(access, declared, name);
-  const controller = await readController({ ...access, machines: survivors }, context);
+  const managers = { ...access, machines: survivors };
+  await waitForFailover(managers, name, context);
+  const controller = await readController(managers, context);
   if (!controller) throw refusal([`no manager has a controller. To install it: ${SKEP.install(cluster.name)}`]);
   const tooOld = reasonTooOld(cluster.name, controller.version, local?.pool === MANAGERS ? WITHOUT_UPGRADE : undefined);
   if (tooOld) throw refusal([tooOld]);

@@ -1,13 +1,14 @@
 import { z } from 'zod';
 import type { Clock } from '../../base/clock.ts';
 import { parseJson } from '../../base/parse-json.ts';
-import { findCopies, type ManagerCopy, type Managers } from '../../install/managers/find-copies.ts';
+import { FAILOVER, findCopies, type ManagerCopy, type Managers } from '../../install/managers/find-copies.ts';
 import { readFileSet } from '../../install/managers/manager-files.ts';
-import { SKEP } from '../../model/commands.ts';
+import { SKEP, withName } from '../../model/commands.ts';
 import type { FileSet } from '../../model/installed/file-set.ts';
 import { isStatusFile } from '../../model/status/is-status-file.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { compareVersions } from '../../model/swarm/engine-bugs.ts';
+import type { InitDeps } from './connect.ts';
 import { refusal } from './facts.ts';
 
 interface InstalledController {
@@ -23,13 +24,24 @@ export async function readController(
   context: { readonly clock: Clock },
 ): Promise<InstalledController | null> {
   const { copies, failures, leader, best } = await findCopies(managers, context);
-  if (!leader && failures.length > 0) throw refusal(failures);
+  if (!leader && failures.length > 0) throw refusal(failures.map((failure) => withName(failure, managers.cluster)));
   for (const { machine } of copies) {
     const fileSet = await readFileSet(managers, machine);
     if (fileSet?.pushed)
       return { fileSet, version: best?.report?.version ?? null, status: statusOf(leader, managers.cluster) };
   }
   return null;
+}
+
+/** Waits, for at most one failover, while the managers still name the lost server as their leader. */
+export async function waitForFailover(managers: Managers, lost: string, context: InitDeps): Promise<void> {
+  const deadline = context.clock.monotonic() + FAILOVER.timeoutMs;
+  for (let polls = 0; context.clock.monotonic() < deadline; polls++) {
+    const { leader, best } = await findCopies(managers, context);
+    if (leader || best?.report?.leader !== lost) return;
+    if (polls === 0) context.printStderr(`${lost} was the leader. Waiting for another manager to take over.`);
+    await context.clock.sleep(FAILOVER.pollMs, managers.signal);
+  }
 }
 
 /** Null without a leader, and until a new leader has written its own status. */

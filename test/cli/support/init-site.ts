@@ -81,6 +81,8 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
     /** The placement constraints by service. */
     constraints: {} as Record<string, readonly string[]>,
     version: '0.12.0',
+    /** The manager that holds the lease. */
+    leader: managers.at(-1),
     status: {} as Partial<ClusterStatus>,
     fileSet: { sequence: 1, git: null, pushed: layerOf(files) } as FileSet,
     isPushRefused: false,
@@ -95,7 +97,7 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
   const sentSpec = () => clusterSpecSchema.parse(parse(decodeFile(filesOf(world.fileSet)['project/prod.yaml'])));
 
   function report({ hostname: machine }: FakeServer): readonly string[] {
-    const leader = managers.at(-1);
+    const { leader } = world;
     const role = machine === leader ? 'leader' : 'standby';
     const copy = { cluster: 'prod', machine, version: world.version, role, leader, term: 3, uptimeMs: 60_000 };
     const specHash = specHashOf(sentSpec());
