@@ -37,15 +37,19 @@ function giveController({ world }: Site, path: string, content: string): void {
 
 describe('skep init --replace', () => {
   it.each([
-    ['waits for the failover if the lost server still holds the lease', 's3', 0, 's4 has replaced s1'],
-    ['changes nothing if that failover does not come', 's1', 1, 'Nothing was changed'],
-  ])('%s', async (_, nextLeader, code, text) => {
+    ['waits for the failover if the lost server still holds the lease', 's3', ['down', 'down'], 0, 'has replaced s1'],
+    ['sees a loss that the swarm notices during that failover', 's3', ['unknown', 'down'], 0, 'has replaced s1'],
+    ['sees a server that returns during that failover', 's3', ['down', 'ready'], 1, 'lists s1 as up'],
+    ['changes nothing if that failover does not come', 's1', ['down', 'down'], 1, 'Nothing was changed'],
+  ])('%s', async (_, nextLeader, [before, after], code, text) => {
     const site = await afterLoss();
     site.world.leader = 's1';
+    setFirstMember(site, { state: before });
     const ended = site.type(REPLACE, 'yes');
     await expect.poll(site.output).toContain('Waiting for another manager');
     expect(site.world.changes).toEqual([]);
     site.world.leader = nextLeader;
+    setFirstMember(site, { state: after });
     await site.clock.step(80_000);
     expect([await ended, site.output()]).toEqual([code, expect.stringContaining(text)]);
   });

@@ -75,9 +75,11 @@ async function gatherEvidence(
       `${destination} is already in the spec as ${successor.name}. To remove ${name}, see docs/guides/hosts.md#add-and-remove-servers`,
     ]);
 
-  const { survivors, unreachable, members } = await findSurvivors(access, declared, name);
+  const initial = await findSurvivors(access, declared, name);
+  const hasWaited = await waitForFailover({ ...access, machines: initial.survivors }, name, context);
+  // In the meantime, the swarm may have noticed the loss, or the server's return.
+  const { survivors, unreachable, members } = hasWaited ? await findSurvivors(access, declared, name) : initial;
   const managers = { ...access, machines: survivors };
-  await waitForFailover(managers, name, context);
   const controller = await readController(managers, context);
   if (!controller) throw refusal([`no manager has a controller. To install it: ${SKEP.install(cluster.name)}`]);
   const tooOld = reasonTooOld(cluster.name, controller.version, local?.pool === MANAGERS ? WITHOUT_UPGRADE : undefined);

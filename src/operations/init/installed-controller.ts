@@ -33,15 +33,16 @@ export async function readController(
   return null;
 }
 
-/** Waits, for at most one failover, while the managers still name the lost server as their leader. */
-export async function waitForFailover(managers: Managers, lost: string, context: InitDeps): Promise<void> {
+/** Waits, for at most one failover, while the managers still name the lost server as their leader. True if it waited. */
+export async function waitForFailover(managers: Managers, lost: string, context: InitDeps): Promise<boolean> {
   const deadline = context.clock.monotonic() + FAILOVER.timeoutMs;
   for (let polls = 0; context.clock.monotonic() < deadline; polls++) {
     const { leader, best } = await findCopies(managers, context);
-    if (leader || best?.report?.leader !== lost) return;
+    if (leader || best?.report?.leader !== lost) return polls > 0;
     if (polls === 0) context.printStderr(`${lost} was the leader. Waiting for another manager to take over.`);
     await context.clock.sleep(FAILOVER.pollMs, managers.signal);
   }
+  return true;
 }
 
 /** Null without a leader, and until a new leader has written its own status. */
