@@ -61,10 +61,16 @@ export const API_LIMIT_EFFECT =
   'refuses to update services on Docker 29.10 and later, which stops scheduled jobs, rebalancing and surge drains';
 
 /** @param available the controller's own release, if the nodes can download it */
-export const upgradeAgentStep = (cluster: string, available: AgentArchive | undefined): NextStep =>
-  available && !hasApiLimit(agentVersionIn({ agent: available }))
-    ? commandStep('upgrade the agent, which replaces each node once: ', SKEP.updateAgent(cluster, available))
-    : commandStep(
-        `upload the agent of skep ${API_LIMIT.agent} or later, and declare it, which replaces each node once: `,
-        SKEP.updateAgent(cluster, { source: 'URL', sha256: 'CHECKSUM' }),
-      );
+export function agentUpgradeOf(cluster: string, available: AgentArchive | undefined) {
+  return available && !hasApiLimit(agentVersionIn({ agent: available }))
+    ? { description: 'upgrade the agent, which replaces each node once', command: SKEP.updateAgent(cluster, available) }
+    : {
+        description: `upload the agent of skep ${API_LIMIT.agent} or later, and declare it, which replaces each node once`,
+        command: SKEP.updateAgent(cluster, { source: 'URL', sha256: 'CHECKSUM' }),
+      };
+}
+
+export function upgradeAgentStep(cluster: string, available: AgentArchive | undefined): NextStep {
+  const { description, command } = agentUpgradeOf(cluster, available);
+  return commandStep(`${description}: `, command);
+}

@@ -96,6 +96,13 @@ configs:
   it('confirms that nothing is missing', async () =>
     expect(await doctor([db], '', '')).toEqual(['ok: git and the backups cover all services']));
 
+  it('names a Compose key that skep does not know', async () => {
+    const stacks = [{ name: 'shop', format: 'Compose', compose: ['stacks/shop.yaml'] }];
+    expect(await doctor([db], '    teleport: true\n', '', { ...SPEC, spec: { ...SPEC.spec, stacks } })).toEqual([
+      expect.stringMatching(/^warning: .*stack shop: .*shop\.yaml:4:\d+.*teleport/),
+    ]);
+  });
+
   it('reports what it could not check', async () =>
     expect(await doctor([db], '  broken', null)).toEqual([
       expect.stringMatching(/^warning: cannot tell .* not in a git repository/),

@@ -1,3 +1,4 @@
+import type { AgentArchive } from '../agent-version.ts';
 import type { NodeId } from '../ids.ts';
 import type { NetworkFault, NetworkFindings, PortStatus, SwarmNetworks } from '../network.ts';
 import type { LocalDataItem } from '../swarm/local-data-item.ts';
@@ -21,6 +22,8 @@ export interface SwarmInspection {
   readonly servers: readonly CheckedServer[];
   /** The contents of each node's disk. Null or omitted if unknown. */
   readonly localData?: ReadonlyMap<NodeId, readonly LocalDataItem[] | null>;
+  /** On AWS, the release of the installed controller, which nodes can use as their agent. */
+  readonly controllerAgent?: AgentArchive;
 }
 
 export interface CheckedServer {

@@ -91,6 +91,7 @@ async function collectSwarmInspection(
   const { members } = swarm.value;
   const self = members.find(({ manager }) => manager?.leader)?.id ?? ('' as NodeId);
   const machines = infrastructure.ok ? infrastructure.value.machines : [];
+  const controllerAgent = infrastructure.ok && infrastructure.value.controllerAgent;
   const networkReport = await provider.probeNetworks?.(cluster, machines, signal);
   const {
     networks = { servers: [], networks: [], services: [] },
@@ -115,5 +116,6 @@ async function collectSwarmInspection(
     ports: networkReport?.ports ?? [],
     servers,
     localData,
+    ...(controllerAgent && { controllerAgent }),
   });
 }

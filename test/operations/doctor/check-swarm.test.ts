@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { SKEP } from '../../../src/model/commands.ts';
 import { withDisplacements } from '../../../src/model/data/volume-locations.ts';
 import type { HostCondition } from '../../../src/model/hosts/host-conditions.ts';
 import { HOST_CHECKS, skipAll } from '../../../src/model/hosts/skipped-check.ts';
@@ -336,4 +337,29 @@ describe('the swarm checks of skep doctor', () => {
   it('warn when they cannot run on any node', () => {
     expect(wrongIn(aSwarmInspection({ servers: [] }))).toMatchObject([{ saw: expect.stringMatching(/^not checked/) }]);
   });
+});
+
+describe('skep doctor on AWS', () => {
+  const agentOf = (version: string) => ({
+    source: `https://bucket.s3.eu-west-3.amazonaws.com/releases/${version}-0123456789ab.tgz`,
+    sha256: 'f'.repeat(64),
+  });
+  function warningsFor(version: string) {
+    const aws = { region: 'eu-west-3', image: { ssm: '/aws/debian/13' }, agent: agentOf(version) };
+    const managers = { count: 3, machine: { instanceType: 't3.medium' } };
+    const inspection = aSwarmInspection({ controllerAgent: agentOf('0.12.0') });
+    const findings = checkSwarm(inspection, START, aSpec({ spec: { provider: 'aws', managers, aws } }));
+    return findings.filter(({ check, level }) => check === 'engine' && level !== 'ok');
+  }
+
+  it('names the limit of an agent before 0.12 while Docker has not reached it yet', () =>
+    expect(warningsFor('0.11.0')).toMatchObject([
+      {
+        level: 'warning',
+        saw: expect.stringMatching(/agent of skep 0\.11\.0.*Docker 29\.10/),
+        remediations: [{ command: SKEP.updateAgent('demo', agentOf('0.12.0')) }],
+      },
+    ]));
+
+  it('says nothing about a later agent', () => expect(warningsFor('0.12.0')).toEqual([]));
 });

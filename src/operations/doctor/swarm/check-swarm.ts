@@ -1,5 +1,6 @@
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import type { SwarmInspection } from '../../../model/hosts/swarm-inspection.ts';
+import { checkAgent } from './check-agent.ts';
 import { checkBackups } from './check-backups.ts';
 import { checkClientAccess } from './check-client-access.ts';
 import { checkExposure } from './check-exposure.ts';
@@ -28,6 +29,7 @@ export function checkSwarm(
     ...checkMembers(inspection.swarm).map((finding) =>
       spec || (inspection.managedBy && finding.check === 'quorum') ? { ...finding, remediations: [] } : finding,
     ),
+    ...(spec ? checkAgent(inspection, spec) : []),
     ...checkRaftLog(inspection.swarm, spec),
     ...checkServices(inspection),
     ...checkClientAccess(inspection),
