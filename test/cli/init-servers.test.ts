@@ -8,6 +8,7 @@ import { isoTime } from '../../src/model/iso-time.ts';
 import { evaluateReplacement } from '../../src/operations/init/replacement-progress.ts';
 import { encodeFile } from '../../src/spec-files/delivery/cluster-files.ts';
 import { runAdvice } from '../support/run-advice.ts';
+import { aBackup } from './support/backup-cli.ts';
 import { NOW } from './support/cli-context.ts';
 import { aBareServer, anInitSite, hostKeyOf, layerOf } from './support/init-site.ts';
 import { aNode, aStatus, put } from './support/status-builder.ts';
@@ -178,6 +179,13 @@ describe('skep init --replace', () => {
     setFirstMember(site, { state: 'down' });
     expect([await site.type(REPLACE, 'yes'), await site.type(REPLACE)]).toEqual([0, 0]);
     expect(site.world.changes).toEqual(['authorize on s4', 'push']);
+  });
+
+  it("names the services that wait for a restore in alphabetical order, and not in Docker's", async () => {
+    const site = await afterLoss();
+    site.world.status = { backups: ['shop_web', 'shop_db'].map((name) => aBackup(name, { state: 'AwaitingRestore' })) };
+    expect(await site.type(REPLACE, 'yes'), site.output()).toBe(0);
+    expect(site.output()).toContain('Waiting for a restore: shop_db, shop_web.');
   });
 
   it('lists unrestored data and manual labels, and ends with the hold for that data', async () => {

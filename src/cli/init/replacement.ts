@@ -120,7 +120,9 @@ export async function finishReplacement(
   const address = successor.addresses.find(isPublic) ?? 'its public address';
   const role = isManager ? 'a manager, and runs the controller' : 'a worker';
   const holds = status.holds.filter(({ isWished }) => !isWished);
-  const awaiting = (status.backups ?? []).flatMap(({ service, state }) => (state === 'AwaitingRestore' ? service : []));
+  const awaiting = (status.backups ?? [])
+    .flatMap(({ service, state }) => (state === 'AwaitingRestore' ? service : []))
+    .sort();
   return [
     lost === successor.name ? `✓ ${lost} is ${role}.` : `✓ ${successor.name} has replaced ${lost}. It is ${role}.`,
     ...holds.flatMap(({ reason, what, why, release }) => [
