@@ -10,6 +10,7 @@ import { oneLine, tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { splitImage } from '../../model/image-reference.ts';
 import { type AsyncResult, detailOf } from '../../model/problem.ts';
+import { SIGKILL_EXIT_CODE } from '../../model/service/failure.ts';
 import type { LogEntry, ServiceInspection, TaskUsage } from '../../model/service/inspection.ts';
 import type { Provider } from '../provider.ts';
 import type { ContainerRef, Services } from '../services.ts';
@@ -121,7 +122,9 @@ export function createEngineServices(
       onNode(cluster, container, signal, async (engine, path) => {
         const inspected = await engine.call<ApiContainer>({ method: 'GET', path: `${path}/json` }, signal);
         const { State } = inspected;
-        const failed = State.Health?.Log?.findLast(({ ExitCode }) => ExitCode !== 0);
+        const failures = State.Health?.Log?.filter(({ ExitCode }) => ExitCode !== 0) ?? [];
+        // A check that is running when its container stops is killed, and says nothing about the cause.
+        const failed = failures.findLast(({ ExitCode }) => ExitCode !== SIGKILL_EXIT_CODE) ?? failures.at(-1);
         return {
           oomKilled: State.OOMKilled === true,
           unhealthy: healthCheckResultOf(inspected) === 'unhealthy',

@@ -39,6 +39,29 @@ describe('the logs of a node', () => {
   });
 });
 
+describe("the output of a container's health check", () => {
+  const failed = { ExitCode: 1, Output: 'status 500' };
+  const killed = { ExitCode: 137, Output: '' };
+
+  it.each([
+    ['omits a check that was killed with the container', [failed, killed], 'status 500'],
+    ['names the exit code if every check was killed', [killed, killed], 'no output, exit code 137'],
+  ])('%s', async (_, Log, healthCheckOutput) => {
+    const container = JSON.stringify({ State: { Health: { Status: 'unhealthy', Log } } });
+    const server = createServer((_, response) => response.end(container)).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const open = async () => ok(connect((server.address() as AddressInfo).port, '127.0.0.1'));
+    const services = createEngineServices({ dial: open, reach: open }, systemClock);
+    onTestFinished(() => {
+      services.close();
+      server.close().closeAllConnections();
+    });
+    const ref = { node: 'w1', containerId: 'a' };
+    const state = await services.containerState('demo' as ClusterName, ref, new AbortController().signal);
+    expect(state).toMatchObject({ value: { healthCheckOutput } });
+  });
+});
+
 describe("a task's error", () => {
   it.each([
     [
