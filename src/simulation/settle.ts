@@ -1,7 +1,9 @@
 import { parseFile } from '../model/cluster-spec/parse.ts';
-import { specHashOf } from '../model/desired.ts';
+import { unpackCopies } from '../model/data/volumes.ts';
+import { expand, specHashOf } from '../model/desired.ts';
 import type { ClusterName } from '../model/ids.ts';
 import type { StatusFile } from '../model/status/status.ts';
+import type { World } from '../providers/simulated/world.ts';
 import { isBusyLooping } from './busy-loop.ts';
 import { DEFAULTS } from './controller.ts';
 import { withServingHostsOnly } from './hosts/served.ts';
@@ -36,7 +38,8 @@ export async function runUntilSettled(
       [...end.statuses].map(([name, { status }]) => [name, status.phase, status.specHash, status.holds]),
       worlds.list().map((name) => worlds.read(name)?.revision),
     ]);
-    if (currentState !== previousState) stableSince = clock.monotonic();
+    const isVerifying = end.worlds.some((world) => isRolloutVerifying(world, clock.now()));
+    if (currentState !== previousState || isVerifying) stableSince = clock.monotonic();
     previousState = currentState;
     const isHeld = [...end.statuses.values()].every((s) => isDone(s, end) || isSettled(s));
     if (isHeld && clock.monotonic() - stableSince > MIN_STABLE_MS) return end;
@@ -104,4 +107,12 @@ export const isStackProgressing = ({ state }: NonNullable<StatusFile['status']['
 function isSettled({ status }: StatusFile): boolean {
   const isProgressing = (status.stacks ?? []).some((stack) => isStackProgressing(stack) && stack.state !== 'Waiting');
   return !isProgressing && !status.conditions.some(({ type }) => type === 'Reconciling');
+}
+
+/** Whether a rollout waits for moved services to run for long enough. A hold on another node hides that wait in the status. */
+function isRolloutVerifying({ record }: World, now: number): boolean {
+  if (!record?.rollout || !record.data) return false;
+  const { pools } = expand(record.spec, record.source, record.sizes);
+  const periodMs = Math.max(...pools.map(({ health }) => health.unhealthyAfterMs));
+  return unpackCopies(record.data).some(({ unverified }) => unverified && now < unverified.since + periodMs);
 }
