@@ -61,7 +61,8 @@ const release = (subject: string, version: Version, key = 'a') =>
   shop.release(subject, { key, 'compose.yaml': compose(version) });
 const inspect = (format: string, ...names: string[]) =>
   shop.cluster.swarm('service', 'inspect', '-f', format, ...names);
-const versions = () => inspect('{{.Spec.Name}} {{index .Spec.Labels "skep.deployed"}}', 'shop_one', 'shop_two');
+const versions = (spec = 'Spec') =>
+  inspect(`{{.Spec.Name}} {{index .${spec}.Labels "skep.deployed"}}`, 'shop_one', 'shop_two');
 const migrationRuns = async () => Number(await inspect('{{.JobStatus.JobIteration.Index}}', 'shop_migrate')) + 1;
 /** Also waits until the release is saved, which is the last step. */
 const untilHealthy = async () => {
@@ -282,6 +283,7 @@ describe.runIf(LONG)('an operator', () => {
     const waited = shop.skep('wait', 'rel', '--for', 'Deployed', '--well-for', '2m', '--timeout', '90s');
     await shop.until('failed late', ({ lateFailure }) => lateFailure);
     expect(await waited).toMatchObject({ code: 1, output: expect.stringMatching(/(crashed after|restarted 3).*\n?$/) });
+    expect(await versions('PreviousSpec'), 'skep has updated each service once').toBe(healthy);
     for (const name of ['shop_one', 'shop_two']) await shop.cluster.swarm('service', 'rollback', '--detach', name);
     await shop.until('rolled back', ({ rolledBack }) => rolledBack?.length === 2);
     // Long enough for several corrections of drift.

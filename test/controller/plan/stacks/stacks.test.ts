@@ -324,7 +324,7 @@ describe('a compose stack', () => {
   });
 
   describe('whose nodes cannot pull a private image', () => {
-    const error = { why: 'No such image: registry/web:1', at: START - 1_000 };
+    const error = { why: 'No such image: registry/web:1', at: START - 1_000, isOfThis: true } as const;
     const short = { services: [aStackService('shop_web', {}, { error })], tasks: [], stack: { registryAuth: true } };
 
     it('gets the registry login of the skep host, at most hourly or on request', () => {
@@ -340,6 +340,11 @@ describe('a compose stack', () => {
       expect(kinds(plan({ ...short, stackRecord: { ...STACK_RECORD, loginAt: START - 3_600_000 } }))).toEqual([
         'renew-login',
       ]);
+    });
+
+    it('gets no login for the error of an earlier version, because that update would replace the previous spec', () => {
+      const services = [aStackService('shop_web', { updating: true }, { error: { why: error.why, at: error.at } })];
+      expect(plan({ ...short, services }).steps).toEqual([]);
     });
 
     it('restarts no task on request while Docker waits to retry, unless Docker has given up', () => {

@@ -37,8 +37,9 @@ const LOGIN_RENEWAL_MS = 3_600_000;
  */
 export function renewLogin(stack: StackSituation, stackRecord: StackRecord): StackPlan | null {
   const { observed, declared, liveServices, situation } = stack;
+  // Docker still lists the failed tasks of earlier versions. A needless update would replace the service's previous spec.
   const services = liveServices.flatMap(({ name, deployment: { error, stopped } = {} }) =>
-    error && !stopped && mayLackLogin(error.why) ? name : [],
+    error?.isOfThis && !stopped && mayLackLogin(error.why) ? name : [],
   );
   // A retry also covers stopped updates, which only a deployment fixes. A task that lacks its image spends half its
   // time in the restart delay, which is no reason to restart the running ones.
