@@ -156,6 +156,17 @@ describe('a host that returns after its node was removed from the swarm', () => 
     expect([steps, holds]).toEqual([[], [expect.stringContaining('m2 reports that it is a swarm manager')]]);
   });
 
+  it.each([
+    ['has an entry', WITH_SPARE, {}],
+    ['has no entry', ALONE, { isRemoved: true }],
+  ] as const)('is released with its old volumes after docker swarm leave, if it %s', (_, spec, entry) => {
+    const own = { ...claim, owner: 'me', cluster: 'demo', pool: 'managers' };
+    const s1 = { ...entry, engine: IN_NONE, benchedAt: 2, volumes: ['shop_db'] };
+    const { steps, holds } = toldOf({ spec, hosts: { s1: { ...s1, claim: own } } });
+    expect([steps, holds]).toEqual([['take s1 out of service'], []]);
+    expect(toldOf({ spec, hosts: { s1 } }).says).toBe('Ready: everything is as declared.');
+  });
+
   it('stays excluded if it was removed as unhealthy, and the status shows how to reuse it', () => {
     const harness = { w1: { engine: IN_NONE, benchedAt: 1 } };
     expect(toldOf({ spec: ALONE, hosts: harness, members: { w1: null } }).holds).toEqual([

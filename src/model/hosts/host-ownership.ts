@@ -146,6 +146,19 @@ function isForgotten({ engine, managers }: ObservedHost, members: readonly Liste
   );
 }
 
+/**
+ * Whether only the claim remains of a host that was removed while it was unreachable, because an operator has since made it
+ * leave the swarm. Its data was checked before that removal, and must not hold the cluster again.
+ */
+function hasOnlyStaleClaim(
+  { id, engine, sshMachine }: ObservedHost,
+  claim: Claim | null,
+  members: readonly ListedMember[] | null,
+): boolean {
+  const isUnlisted = members?.every(({ hostname }) => hostname !== id) === true;
+  return sshMachine.benchedAt !== undefined && engine?.swarm === 'inactive' && claim !== null && isUnlisted;
+}
+
 /** If a host's address points to another listed host, the response says nothing about the first. */
 function ignoreIfMisdirected(
   host: ObservedHost,
@@ -205,7 +218,8 @@ export function classifyHosts(observed: ObservedHosts): ClassifiedHosts {
     const ownership = ownershipOf({ host, swarm, members, claim, owner, cluster });
     if (ownership === 'ours') {
       const machine = machineOf(host, claim, observed);
-      return [{ host, machine: isForgotten(host, members) ? { ...machine, isForgotten: true as const } : machine }];
+      const isRemoved = isForgotten(host, members) || hasOnlyStaleClaim(host, claim, members);
+      return [{ host, machine: isRemoved ? { ...machine, isForgotten: true as const } : machine }];
     }
     if (ownership !== 'nobody') unmanaged.push({ what: `host ${id}`, why: sentenceOf(ownership) });
     const reason = ownership === 'nobody' ? reasonUnusable(host, spec, messages) : ownership;

@@ -34,6 +34,9 @@ interface HostOver
   extends Partial<Pick<ObservedHost, 'engine' | 'detail' | 'swarm' | 'hostname' | 'managers' | 'containers'>> {
   readonly claim?: Claim;
   readonly benchedAt?: number;
+  /** Its entry was removed from the spec. */
+  readonly isRemoved?: true;
+  readonly volumes?: readonly string[];
 }
 
 interface Story {
@@ -71,11 +74,13 @@ export function worldOf({ spec = aHostsSpec(), hosts = {}, members = {}, bad = [
     const over = members[m.hostname];
     return over === null ? [] : [{ ...m, address: addressOf(m.hostname), ...over }];
   });
-  const lines = spec.spec.hosts?.machines ?? [];
+  const entries = spec.spec.hosts?.machines ?? [];
+  const removed = Object.keys(hosts).filter((name) => hosts[name]?.isRemoved);
+  const lines = [...entries, ...entries.slice(0, 1).flatMap((line) => removed.map((name) => ({ ...line, name })))];
   const visited = lines.map((line): ObservedHost => {
-    const { benchedAt, claim: _, ...over } = hosts[line.name] ?? {};
+    const { benchedAt, isRemoved, claim: _, volumes: __, ...over } = hosts[line.name] ?? {};
     const isIn = JOINED.includes(line.name);
-    const place: SshMachine = { line, ssh: spec.spec.hosts?.ssh as SshMachine['ssh'], isDeclared: true };
+    const place: SshMachine = { line, ssh: spec.spec.hosts?.ssh as SshMachine['ssh'], isDeclared: !isRemoved };
     const isManager = line.name.startsWith('m');
     const nodeId = `node-${line.name}` as EngineView['nodeId'];
     return {
@@ -101,12 +106,13 @@ export function worldOf({ spec = aHostsSpec(), hosts = {}, members = {}, bad = [
     messages: SPEC_INVENTORY_MESSAGES,
   };
   const whose = classifyHosts(view);
+  const dataOn = (id: string) => (hosts[id]?.volumes ?? []).map((name) => ({ kind: 'volume', name }) as const);
   const observed: Observed = {
     ...seen,
     record: { ok: true, value: isPreexisting ? null : record },
     infrastructure: {
       ok: true,
-      value: viewHosts(view, whose, new Map(whose.owned.map(({ host }) => [host.id, { localData: [] }]))),
+      value: viewHosts(view, whose, new Map(whose.owned.map(({ host }) => [host.id, { localData: dataOn(host.id) }]))),
     },
     swarm: { ok: true, value: isPreexisting ? null : { ...swarm, members: listed } },
   };
