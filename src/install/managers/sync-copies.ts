@@ -48,13 +48,16 @@ export function planCopies({ config, routes, lost, inUse }: CopiesState, { reach
   const isOurs = ({ copy }: ServerFacts): boolean => (copy?.config?.cluster ?? config.cluster) === config.cluster;
   const demoted = servers.filter(({ name, role }) => name !== config.machine && ['worker', 'none'].includes(role));
   const managers = servers.filter(({ name, role }) => role === 'manager' && !hasLeft(name));
+  // A manager that returns after its removal runs its old tasks. Without its key there, the leader could not report that.
+  const hasReturned = (server: ServerFacts): boolean =>
+    server.role === 'manager' && server.copy !== null && isOurs(server);
   const gone = routes.filter(({ name }) => hasLeft(name) && !lost.includes(name));
   return {
     managers,
     install: managers.filter(({ copy }) => !copy?.current || copy.isWiped),
     remove: demoted.filter((server) => server.copy !== null && isOurs(server)),
     revoke: [...new Set([...demoted, ...gone].map(({ name }) => name))],
-    retire: servers.filter(({ name }) => hasLeft(name)),
+    retire: servers.filter((server) => hasLeft(server.name) && !hasReturned(server)),
     targets: routes.filter(({ name }) => !hasLeft(name) && servers.some((server) => server.name === name)),
   };
 }

@@ -198,4 +198,11 @@ describe("the leader's plan for the copies", () => {
     expect(plan(idle, { inUse: ['m1'] })).not.toContain('retire');
     expect(plan(idle, { routes: removed, inUse: ['m1'] })).toContain('retire');
   });
+
+  it('retains its access to a manager that returns after its removal, until that has left the swarm', () => {
+    const state = { routes: removed, inUse: ['m1'] };
+    expect(plan({ role: 'manager' }, state)).toEqual(['revoke']);
+    expect(plan({ role: 'none' }, state)).toEqual(['remove', 'retire', 'revoke']);
+    expect(plan({ role: 'manager', copy: copyOf('staging') }, state)).toEqual(['retire', 'revoke']);
+  });
 });
