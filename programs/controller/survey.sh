@@ -19,7 +19,8 @@ echo "socketGroup=$(stat -Lc %G /var/run/docker.sock 2>/dev/null)"
 role=$(swarm_role)
 echo "role=$role"
 [ "$role" != manager ] || echo "dockerEngine=$(timeout 15 docker info --format '{{.ServerVersion}}' 2>/dev/null)"
-[ "$role" = unknown ] || echo "nodeAddress=$(timeout 15 docker info --format '{{.Swarm.NodeAddr}}' 2>/dev/null)"
+swarm_format='nodeAddress={{println .Swarm.NodeAddr}}{{range .Swarm.RemoteManagers}}swarmManager={{println .NodeID}}{{end}}'
+[ "$role" = unknown ] || timeout 15 docker info --format "$swarm_format" 2>/dev/null || true
 if [ "$role" = manager ] && [ -n "$RECORD_OWNER" ]; then
   echo "owner=$(timeout 15 docker config inspect --format '{{index .Spec.Labels "skep.owner"}}' skep-record 2>/dev/null)"
 fi

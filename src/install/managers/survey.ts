@@ -12,6 +12,8 @@ export interface ServerFacts {
   /** The address from which the server sees the SSH connection come. */
   readonly clientAddress?: string;
   readonly role: 'manager' | 'worker' | 'none' | 'unknown';
+  /** The node IDs of the managers that its engine knows. Empty unless its role is `manager` or `worker`. */
+  readonly swarmManagers: readonly string[];
   /** The release's target, such as `linux-x64`. Null for a processor that has no release. */
   readonly target: string | null;
   readonly processor: string;
@@ -97,6 +99,7 @@ function factsOf({ name, ssh, address }: Machine, { value, values }: ScriptOutpu
     route: route.data,
     clientAddress,
     role: (['manager', 'worker', 'none'] as const).find((role) => role === value('role')) ?? 'unknown',
+    swarmManagers: values('swarmManager'),
     target: targetFor(value('processor')),
     processor: value('processor'),
     libc: value('libc'),

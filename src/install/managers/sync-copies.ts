@@ -48,18 +48,26 @@ export function planCopies({ config, routes, lost, inUse }: CopiesState, { reach
   const isOurs = ({ copy }: ServerFacts): boolean => (copy?.config?.cluster ?? config.cluster) === config.cluster;
   const demoted = servers.filter(({ name, role }) => name !== config.machine && ['worker', 'none'].includes(role));
   const managers = servers.filter(({ name, role }) => role === 'manager' && !hasLeft(name));
-  // A manager that returns after its removal runs its old tasks. Without its key there, the leader could not report that.
-  const hasReturned = (server: ServerFacts): boolean =>
-    server.role === 'manager' && server.copy !== null && isOurs(server);
+  const ownManagers = managers.flatMap(({ swarmManagers }) => swarmManagers);
   const gone = routes.filter(({ name }) => hasLeft(name) && !lost.includes(name));
   return {
     managers,
     install: managers.filter(({ copy }) => !copy?.current || copy.isWiped),
     remove: demoted.filter((server) => server.copy !== null && isOurs(server)),
     revoke: [...new Set([...demoted, ...gone].map(({ name }) => name))],
-    retire: servers.filter((server) => hasLeft(server.name) && !hasReturned(server)),
+    retire: servers.filter((server) => hasLeft(server.name) && !mayStillBeMember(server, ownManagers)),
     targets: routes.filter(({ name }) => !hasLeft(name) && servers.some((server) => server.name === name)),
   };
+}
+
+/**
+ * A server that returns after its removal runs its old tasks until it leaves the swarm. Without its key there, the leader
+ * could neither report that nor make it leave.
+ */
+function mayStillBeMember({ role, swarmManagers, dockerClient }: ServerFacts, ownManagers: readonly string[]): boolean {
+  if (role === 'none' || dockerClient === null) return false;
+  const isSwarmUnknown = swarmManagers.length === 0 || ownManagers.length === 0;
+  return isSwarmUnknown || swarmManagers.some((id) => ownManagers.includes(id));
 }
 
 export interface SyncOptions extends CopiesState {
@@ -158,8 +166,8 @@ export async function syncCopies(access: ServerAccess, options: SyncOptions): Pr
 }
 
 /** An engine reports a promotion or demotion later than the swarm does, and no event follows when it has caught up. */
-function hasSettledRole({ name, role, copy }: ServerFacts, { declaredManagers, lost }: SyncOptions): boolean {
-  if (role === 'unknown' && copy) return false;
+function hasSettledRole({ name, role, copy }: ServerFacts, { declaredManagers, lost, inUse }: SyncOptions): boolean {
+  if (role === 'unknown' && (copy || !inUse.includes(name))) return false;
   return lost.includes(name) || (role === 'manager') === declaredManagers.includes(name);
 }
 

@@ -199,10 +199,15 @@ describe("the leader's plan for the copies", () => {
     expect(plan(idle, { routes: removed, inUse: ['m1'] })).toContain('retire');
   });
 
-  it('retains its access to a manager that returns after its removal, until that has left the swarm', () => {
-    const state = { routes: removed, inUse: ['m1'] };
-    expect(plan({ role: 'manager' }, state)).toEqual(['revoke']);
-    expect(plan({ role: 'none' }, state)).toEqual(['remove', 'retire', 'revoke']);
-    expect(plan({ role: 'manager', copy: copyOf('staging') }, state)).toEqual(['retire', 'revoke']);
-  });
+  it.each<[string, Partial<ServerFacts>, boolean]>([
+    ['a manager of this swarm', { role: 'manager' }, true],
+    ['a worker of this swarm', { role: 'worker', copy: null }, true],
+    ['a server whose Docker is stopped or cannot reconnect', { role: 'unknown', swarmManagers: [] }, true],
+    ['a server that has left the swarm', { role: 'none', swarmManagers: [] }, false],
+    ['a server without Docker', { role: 'unknown', swarmManagers: [], dockerClient: null }, false],
+    ['a manager of another swarm', { swarmManagers: ['other'], copy: copyOf('staging') }, false],
+    ['a worker of another swarm', { role: 'worker', swarmManagers: ['other'], copy: null }, false],
+  ])('retains its access to a removed server only while that may run old tasks: %s', (_, server, isRetained) =>
+    expect(plan(server, { routes: removed, inUse: ['m1'] }).includes('retire')).toBe(!isRetained),
+  );
 });

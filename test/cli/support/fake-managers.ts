@@ -40,6 +40,7 @@ export const aServer = (name: string, over: Partial<ServerFacts> = {}): ServerFa
   name,
   route: aRoute(name),
   role: 'manager',
+  swarmManagers: ['node-m1'],
   target: 'linux-x64',
   processor: 'x86_64',
   libc: 'glibc 2.36',

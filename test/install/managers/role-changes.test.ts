@@ -32,6 +32,27 @@ describe('a synchronization of the copies', () => {
     expect(await syncCopies(access, options as unknown as SyncOptions)).toMatchObject({ failures: [], isComplete });
   });
 
+  it.each([
+    ['role=worker\nswarmManager=node-m1', { retired: [], isComplete: true }],
+    ['role=worker\nswarmManager=other', { retired: ['s2'], isComplete: true }],
+    ['role=unknown', { retired: [], isComplete: false }],
+  ])('with a removed server that reports %j ends with %j', async (facts, expected) => {
+    async function run(name: string): Promise<string> {
+      const own = name === 'm1' ? `role=manager\nswarmManager=node-m1\n${COPY}` : facts;
+      return `user=root\nconnection=10.0.0.1 1 10.0.0.${name.slice(1)} 22\ndockerClient=Docker version 29.8.1\n${own}`;
+    }
+    const access = { cluster: 'prod', servers: { run } as unknown as Servers, signal: new AbortController().signal };
+    const [m1, s2] = NAMES.map((name, i) => ({ name, ssh: name, address: `10.0.0.${i + 1}`, port: 22, user: 'root' }));
+    const options = {
+      config: { cluster: 'prod', machine: 'm1' },
+      routes: [m1, { ...s2, removedAt: 1 }],
+      lost: [],
+      inUse: ['m1'],
+      declaredManagers: ['m1'],
+    };
+    expect(await syncCopies(access, options as unknown as SyncOptions)).toMatchObject({ failures: [], ...expected });
+  });
+
   it("does not take a new server for the removed one whose address it has, but revokes that one's key", async () => {
     const scripts: string[] = [];
     async function run(name: string, { script }: { readonly script: string }): Promise<string> {
