@@ -116,6 +116,7 @@ export interface Machine {
   readonly isFound?: true;
   /**
    * True if the swarm removed the node while the machine was down. It can only leave, and may then join as a new node.
+   * Also true if an operator has already made it leave, and only its claim remains to be released.
    */
   readonly isForgotten?: true;
   /** True if the cloud reports the machine as off or deleted and its engine is unreachable, so nothing runs there. */

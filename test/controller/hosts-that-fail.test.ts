@@ -17,6 +17,7 @@ const LOST = { state: 'down', manager: { leader: false, reachability: 'unreachab
 /** As an engine says it whose member is gone from the list: for ever, and without an error. */
 const pending = (name: string, isManager = false): EngineView =>
   ({ ...IN_NONE, swarm: 'pending', nodeId: `node-${name}`, isManager }) as EngineView;
+const LOCKED: EngineView = { ...IN_NONE, swarm: 'locked' };
 const claim = { owner: 'you', cluster: 'theirs', pool: 'web', zone: 'default', hash: 'v1:0', since: 1 };
 
 describe('an unreachable host', () => {
@@ -141,6 +142,15 @@ describe('a host that returns after its node was removed from the swarm', () => 
     ]);
   });
 
+  it('leaves with its old volumes if it is a worker that stayed active through a partition', () => {
+    const story = (w1: object) => ({ spec: ALONE, hosts: { w1: { volumes: ['db'], ...w1 } }, members: { w1: null } });
+    expect(toldOf(story({ benchedAt: 2 })).steps).toEqual(['take w1 out of service']);
+    // A manager may not list a node yet that has just joined.
+    const rejoined = { ...IN_NONE, swarm: 'active', nodeId: 'new-node' };
+    for (const w1 of [{}, { benchedAt: 2, engine: rejoined }])
+      expect(toldOf(story(w1)).steps).not.toContain('take w1 out of service');
+  });
+
   it('blocks nothing even if it was a manager', () => {
     const { steps, holds } = toldOf({
       spec: ALONE,
@@ -165,6 +175,17 @@ describe('a host that returns after its node was removed from the swarm', () => 
     const { steps, holds } = toldOf({ spec, hosts: { s1: { ...s1, claim: own } } });
     expect([steps, holds]).toEqual([['take s1 out of service'], []]);
     expect(toldOf({ spec, hosts: { s1 } }).says).toBe('Ready: everything is as declared.');
+  });
+
+  it.each([
+    ['it was not removed as unreachable', { hosts: { w1: { engine: IN_NONE } }, members: { w1: null } }],
+    ['the swarm still lists it', { hosts: { w1: { engine: IN_NONE, benchedAt: 2 } }, members: { w1: DOWN } }],
+    ['no manager has responded', { hosts: { w1: { engine: IN_NONE, benchedAt: 2 } }, isSlow: true }],
+    ['its engine is locked', { hosts: { w1: { engine: LOCKED, benchedAt: 2 } }, members: { w1: null } }],
+  ] as const)('is not released with its volumes because of its claim, if %s', (_, story) => {
+    const own = { ...claim, owner: 'me', cluster: 'demo' };
+    const w1 = { ...story.hosts.w1, claim: own, volumes: ['shop_db'] };
+    expect(toldOf({ ...story, spec: ALONE, hosts: { w1 } }).steps).not.toContain('take w1 out of service');
   });
 
   it('stays excluded if it was removed as unhealthy, and the status shows how to reuse it', () => {

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually, membersOf } from '../support/engine/docker-oracle.ts';
 import { IMAGES, NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
+import { setCutOff } from '../support/hosts/failures.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
 import {
   type ControllerProcess,
@@ -111,11 +112,30 @@ it(
 );
 
 it(
+  'a worker that was replaced during a partition leaves when that heals, and keeps its volumes',
+  async () => {
+    const stateOfWorker = () => hosts.docker('foxtrot', 'info', '-f', '{{.Swarm.LocalNodeState}}');
+    await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
+    await setCutOff({ hosts }, 'foxtrot', true);
+    await hosts.docker('foxtrot', 'volume', 'create', 'shop_db');
+    await workspace.commit('prod.yaml', document({ web: 1, lines: ['echo'] }));
+    await expect.poll(names, { timeout: LIMIT_MS }).toEqual(['alpha', 'bravo', 'charlie', 'echo']);
+    await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
+    expect(await stateOfWorker()).toBe('active');
+
+    await setCutOff({ hosts }, 'foxtrot', false);
+    await expect.poll(stateOfWorker, { timeout: LIMIT_MS }).toBe('inactive');
+    await expect.poll(() => hosts.docker('foxtrot', 'volume', 'ls', '-q')).toBe('shop_db');
+  },
+  3 * LIMIT_MS,
+);
+
+it(
   'a lost swarm is never reinitialized automatically',
   async () => {
     await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
     await Promise.all(
-      ['foxtrot', 'charlie', 'bravo', 'alpha'].map((name) => hosts.docker(name, 'swarm', 'leave', '--force')),
+      ['echo', 'charlie', 'bravo', 'alpha'].map((name) => hosts.docker(name, 'swarm', 'leave', '--force')),
     );
     const words = 'skep never creates a second swarm automatically';
     await workspace.until('prod', words, ({ status }) => status.because.includes(words), LIMIT_MS);

@@ -138,8 +138,11 @@ export const withRecordOwners = (
  * Excludes managers left behind by a recovery if they are a majority of the managers they know, since they could
  * continue the old swarm.
  */
-function isForgotten({ engine, managers }: ObservedHost, members: readonly ListedMember[] | null): boolean {
-  if (members === null || !engine || engine.nodeId === null || engine.swarm === 'active') return false;
+function isForgotten({ engine, managers, sshMachine }: ObservedHost, members: readonly ListedMember[] | null): boolean {
+  if (members === null || !engine || engine.nodeId === null) return false;
+  // An engine that was only partitioned stays active, and runs its old tasks. Any other active one may have just joined.
+  const isRemovedWorker = !engine.isManager && sshMachine.benchedAt !== undefined && sshMachine.node === engine.nodeId;
+  if (engine.swarm === 'active' && !isRemovedWorker) return false;
   const isUnlisted = (id: string): boolean => members.every((m) => m.id !== id);
   return (
     isUnlisted(engine.nodeId) && (!engine.isManager || managers.filter(isUnlisted).length < majority(managers.length))
