@@ -54,7 +54,8 @@ pid_of() {
 }
 tool() { LD_LIBRARY_PATH=$tools/usr/lib/x86_64-linux-gnu:$tools/lib/x86_64-linux-gnu "$tools/usr/bin/$1" "${@:2}"; }
 send_to_monitor() { echo "$2" | tool socat -t 0.3 - "UNIX-CONNECT:$dir/$1/monitor" >/dev/null; }
-accelerator() { if [ -c /dev/kvm ] && [ -w /dev/kvm ] && [ "$(uname -m)" = x86_64 ]; then echo kvm; else echo tcg; fi; }
+# A paravirtualized KVM (PVM) offers /dev/kvm without the processor's extensions, and the guests do not boot on it.
+accelerator() { if [ -c /dev/kvm ] && [ -w /dev/kvm ] && grep -qwE 'vmx|svm' /proc/cpuinfo; then echo kvm; else echo tcg; fi; }
 guest_ssh() { in_lab ssh -F "$dir/ssh_config" "$@"; }
 
 # shellcheck disable=SC2016 # apt expands $(REPO_URI)
