@@ -12,7 +12,7 @@ systemctl daemon-reload
 systemctl enable docker
 systemctl restart docker
 archive=/opt/skep-agent.tgz
-curl -fsSL --retry 10 --retry-delay 3 -o "$archive" 'https://example.com/skep-agent-0.12.0-linux-x64.tgz'
+curl -fsSL --retry 10 --retry-delay 3 -o "$archive" 'https://example.com/skep-agent-0.13.0-linux-x64.tgz'
 echo "SHA256  $archive" | sha256sum -c -
 tar -xzf "$archive" -C /opt
 rm "$archive"

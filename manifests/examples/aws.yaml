@@ -23,7 +23,7 @@ spec:
     templateVersion: 2
     image: {ssm: /aws/service/debian/release/13/latest/amd64} # for Ubuntu, add rootDevice: /dev/sda1
     agent:
-      source: https://example.com/skep-agent-0.12.0-linux-x64.tgz
+      source: https://example.com/skep-agent-0.13.0-linux-x64.tgz
       sha256: "0000000000000000000000000000000000000000000000000000000000000000"
     tags: {cost-centre: "4711"}
     keyName: edge-paris # an EC2 key pair; the controller needs its private key

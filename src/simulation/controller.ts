@@ -74,7 +74,7 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
     maxDeletions: DEFAULTS.maxDeletions,
     owner,
     id: process.id,
-    writer: '0.12',
+    writer: '0.13',
     clock,
     failpoint: noFailpoint,
   };

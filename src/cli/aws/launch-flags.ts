@@ -25,7 +25,7 @@ export const withLaunchOptions = (command: Command): Command =>
     .option('--load-balancer', 'on aws: forward every published port from a public Network Load Balancer')
     .option(
       '--archive <file>',
-      'on aws: install this release, such as skep-0.12.0-linux-x64.tgz, instead of the running skep',
+      'on aws: install this release, such as skep-0.13.0-linux-x64.tgz, instead of the running skep',
       // The first archive that fits the processor is used, and a later flag overrides an earlier one.
       (file: string, before: readonly string[] = []) => [file, ...before],
     )

@@ -236,7 +236,7 @@ function addDemo(group: Command, { context, action }: CommandSetup): void {
   const command = group
     .command('demo')
     .description('Create a self-managing cluster with a stack on emulated AWS, and delete it again at Ctrl-C.')
-    .option('--archive <file>', 'install this release, such as skep-0.12.0-linux-x64.tgz, instead of the running skep');
+    .option('--archive <file>', 'install this release, such as skep-0.13.0-linux-x64.tgz, instead of the running skep');
   withRegionOptions(command).action(
     action(async (flags: Flags & { readonly archive?: string }) => {
       const { runAwsDemo } = await import('../cloudformation/demo.ts');

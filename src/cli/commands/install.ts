@@ -31,7 +31,7 @@ export const addInstall: AddCommand = ({ register, context, action }) => {
   withSettingOptions(command)
     .option(
       '--archive <file>',
-      'install this release, such as skep-0.12.0-linux-x64.tgz, instead of the running skep. Repeat for each processor',
+      'install this release, such as skep-0.13.0-linux-x64.tgz, instead of the running skep. Repeat for each processor',
       (file: string, before: readonly string[] = []) => [...before, file],
     )
     .addOption(

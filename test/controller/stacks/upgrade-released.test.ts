@@ -32,7 +32,7 @@ async function anUpgradedController(path: string) {
   });
   const specs = join(home, 'files/current/project');
   const stacks = createStacks({ specs, state: join(home, 'state'), env: {}, run: runProgram });
-  Object.assign(sim.ports, { writer: '0.12', term: 100, stacks });
+  Object.assign(sim.ports, { writer: '0.13', term: 100, stacks });
   const store = await openFileSets(join(home, 'files'));
   const stored: FileSet = fileSetSchema.parse(readFixture('file-set.json'));
   const workload = () => {

@@ -49,7 +49,7 @@ async function disturbancesOfHealthyStack(fixture: string): Promise<readonly str
       run: runProgram,
     });
     stacks.start = (_ref, _provider, { kind }) => void problems.push(`the stack gets the step ${kind}`);
-    Object.assign(sim.ports, { writer: '0.12', term: 100, stacks });
+    Object.assign(sim.ports, { writer: '0.13', term: 100, stacks });
     sim.say({ kind: 'document', desired: expand(world.record.spec, SOURCE) });
     const servicesNow = () => structuredClone(sim.worlds.read(sim.cluster)?.swarms[0]?.services);
     const services = servicesNow();
