@@ -2,6 +2,7 @@ import { groupedBy } from '../base/grouped-by.ts';
 import { orderOf, type StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { composeKeyOf } from '../model/compose-key.ts';
 import { userOf } from '../model/data/data-users.ts';
+import { withNonPlainData } from '../model/data/non-plain-data.ts';
 import { isDatabase, PLAIN_FILES_ADVICE } from '../model/data/plain-files.ts';
 import { isOneShot } from '../model/jobs/one-shot.ts';
 import {
@@ -92,13 +93,14 @@ function factsOf(file: StackFile, stack: string) {
 function risksOf({ key, file, stack, previous }: Release, started: readonly string[] = []): RestartRisks {
   const nameOf = (other: string): string => `${stack.name}_${other}`;
   const dependenciesOf = (name: string) => allDependenciesOf(composeKeyOf(name, stack.name), file).map(nameOf);
-  const { services, settings } = factsOf(file, stack.name);
+  const { services: declared, settings } = factsOf(file, stack.name);
+  const services = declared.map((service) => withNonPlainData(service, stack));
   const service = services.find(({ name }) => name === nameOf(key));
   const completed = orderOf(stack) === 'DependsOn' ? started.filter((other) => isOneShotIn(file, other)) : [];
   // A service that the release removes runs until the stack is healthy, so the new version may still migrate its data.
-  const removed = factsOf(previous ?? file, stack.name).services.filter(
-    ({ name }) => !file.services[composeKeyOf(name, stack.name)],
-  );
+  const removed = factsOf(previous ?? file, stack.name)
+    .services.filter(({ name }) => !file.services[composeKeyOf(name, stack.name)])
+    .map((other) => withNonPlainData(other, stack));
   return restartRisksOf(service, {
     ...{ services, dependenciesOf, required: requiredAmong([...services, ...removed], nameOf(key), dependenciesOf) },
     hasNewImage: stack.images === 'Follow' || previous?.services[key]?.image !== service?.image,
@@ -249,9 +251,8 @@ export function rollbackGapsIn(stack: StackDeclaration, file: StackFile): readon
     if (isOneShot(file.services[key]?.deploy ?? {}))
       return isDeclaredCompatible(service) ? [] : [`a job may have migrated data: ${COMPATIBLE_ADVICE}`];
     const { mounts, database } = risksOf({ key, file, stack, previous: undefined });
-    const unreadable = isDatabase(service)
-      ? NO_OLDER_DATABASE
-      : `an older version may not read its volumes: ${PLAIN_FILES_ADVICE}`;
+    const advice = withNonPlainData(service, stack).nonPlainData ? '' : `: ${PLAIN_FILES_ADVICE}`;
+    const unreadable = isDatabase(service) ? NO_OLDER_DATABASE : `an older version may not read its volumes${advice}`;
     return [
       ...(mounts.length > 0 ? [unreadable] : []),
       ...(edition >= 2 && database ? [`a new image may have migrated the database: ${COMPATIBLE_ADVICE}`] : []),

@@ -10,7 +10,7 @@ export const addRestart: AddCommand = ({ register, context, action }) => {
     service: { ifAmbiguous: 'refuse' },
   })
     .description(
-      "Restart a service's tasks under its update policy, and wait until the new tasks run. A service with local data stays on its node and stops first. Jobs are refused.",
+      "Restart a service's tasks under its update policy, and wait until the new tasks run. A service with local data stays on its node, and stops first unless that data is plain files. Jobs are refused.",
     )
     .argument('[name]', OPTIONAL_CLUSTER)
     .argument('<service>', 'the service, e.g. web or shop_web')

@@ -4,6 +4,7 @@ import { composeKeyOf } from '../../model/compose-key.ts';
 import { isSystemPath } from '../../model/data/admission.ts';
 import { colocatedUsers, isFreelyPlaced } from '../../model/data/colocation.ts';
 import { type DataUser, declaredUserOf } from '../../model/data/data-users.ts';
+import { filesWithNonPlainData } from '../../model/data/non-plain-data.ts';
 import { splitImage } from '../../model/image-reference.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
@@ -15,7 +16,8 @@ export const hasOneNode = ({ spec }: ClusterSpec): boolean => spec.managers.coun
 /** What the plan of `skep deploy` says about the nodes' disks. Pure. */
 export function describeStorage(plan: DeployPlan): readonly string[] {
   const { project, stack, rendered, previous } = plan;
-  const users = rendered.desired.services.map((service) => declaredUserOf(stack.name, service));
+  const { services } = filesWithNonPlainData(rendered.desired, stack);
+  const users = services.map((service) => declaredUserOf(stack.name, service));
   const isNew = !project.existing && (stack.edition ?? 1) >= 2;
   const placed = users.flatMap((user) => (user.isGlobal || isFreelyPlaced(user) ? [] : user.mounts));
   const keys = (isNew && !hasOneNode(plan.spec) ? colocatedUsers(users) : [])
@@ -73,7 +75,9 @@ function describeImagePin(user: DataUser, users: readonly DataUser[], plan: Depl
   const pin = `${key} is pinned to one node by its image's VOLUME ${paths}, and is down while that node is`;
   const discard = `add ${LABEL.data}: discard under deploy.labels`;
   if (!user.sources.every((source) => user.kinds[source] === 'scratch'))
-    return isNew && !user.database ? [`${pin}. If it is only a cache, ${discard}.`] : [];
+    return isNew && !user.database && user.apparentCaches.length === 0
+      ? [`${pin}. If it is only a cache, ${discard}.`]
+      : [];
   // A release, and not the entry, has the list of a released stack.
   const edit = plan.stack.released ? discard : `remove ${key} from imageVolumes in the stack's entry`;
   const names = nameList(volumes.map(({ name }) => name));

@@ -30,8 +30,9 @@ export async function runRestart(
   const service = details.name;
   const started = await startRestart(access, service, signal);
   if (!started.ok) throw new CliError(`Cannot restart ${service}: ${started.problem}.`);
-  const { dataNodes, hasTemporarySettings } = started.value;
-  const data = dataNodes.length > 0 ? ` It has local data, so it stays on ${nameList(dataNodes)} and stops first.` : '';
+  const { dataNodes, mustStopFirst, hasTemporarySettings } = started.value;
+  const order = mustStopFirst ? ' and stops first' : '';
+  const data = dataNodes.length > 0 ? ` It has local data, so it stays on ${nameList(dataNodes)}${order}.` : '';
   printStderr(context, printable(`Restarting ${service}.${data}`));
   const onProgress = ({ restarted, total }: RestartProgress): void => {
     if (restarted > 0) printStderr(context, `${restarted} of ${plural(total, 'new task')} running`);

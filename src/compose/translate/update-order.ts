@@ -1,5 +1,6 @@
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { userOf } from '../../model/data/data-users.ts';
+import { withNonPlainData } from '../../model/data/non-plain-data.ts';
 import { isDatabase, PLAIN_FILES_ADVICE } from '../../model/data/plain-files.ts';
 import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
@@ -17,7 +18,7 @@ import type { ComposeService, StackFile } from '../stack-file.ts';
  * previous spec even if that has never been healthy, and then stops the task that still serves.
  */
 
-type Routes = Pick<StackDeclaration, 'routes'>;
+type Entry = Pick<StackDeclaration, 'routes' | 'plainFiles'>;
 
 interface Deploy {
   readonly update_config?: { readonly order?: string };
@@ -29,7 +30,7 @@ interface Deploy {
 const MAX_MEMORY_LIMIT = 2 ** 30;
 
 /** @param file without the ports that routes take over */
-export function withUpdateOrders(file: StackFile, stack: Routes): StackFile {
+export function withUpdateOrders(file: StackFile, stack: Entry): StackFile {
   const services = Object.entries(file.services).map(([key, service]) => {
     const { update_config: update } = deployOf(service);
     if (update?.order || isJob(service) || gapOf(key, file, stack) !== null) return [key, service];
@@ -39,7 +40,7 @@ export function withUpdateOrders(file: StackFile, stack: Routes): StackFile {
 }
 
 /** Why requests to the service may fail during a release, and what would prevent that. Null if they do not. */
-export function gapOf(key: string, file: StackFile, stack: Routes): string | null {
+export function gapOf(key: string, file: StackFile, stack: Entry): string | null {
   const service = file.services[key] ?? {};
   const { order } = deployOf(service).update_config ?? {};
   const check = hasHealthCheck(service) ? null : 'it has no health check: add a healthcheck that calls it over HTTP';
@@ -53,7 +54,7 @@ export function gapOf(key: string, file: StackFile, stack: Routes): string | nul
     const advice = lacksScheme ? ': start the address in its healthcheck with http://' : '';
     return `no route or HTTP health check shows that it answers requests${advice}`;
   }
-  return [check, describeWrites(key, file)].filter(Boolean).join('; and ') || null;
+  return [check, describeWrites(key, file, stack)].filter(Boolean).join('; and ') || null;
 }
 
 const deployOf = ({ deploy = {} }: ComposeService) => deploy as Deploy;
@@ -86,11 +87,11 @@ function vetoOf(service: ComposeService, file: StackFile): string | null {
 }
 
 /** Workers, schedulers and bots usually have no route, no HTTP check and one replica, and must not run twice. */
-const answersRequests = (key: string, file: StackFile, stack: Routes): boolean =>
+const answersRequests = (key: string, file: StackFile, stack: Entry): boolean =>
   hasReplicas(file.services[key] ?? {}) || receivesRequests(key, file, stack);
 
 /** Whether a route or a published port leads to the service, directly or through a service that depends on it. */
-export function receivesRequests(key: string, { services }: StackFile, { routes = [] }: Routes): boolean {
+export function receivesRequests(key: string, { services }: StackFile, { routes = [] }: Entry): boolean {
   const service = services[key] ?? {};
   const isRouted = (name: string): boolean => routes.some((route) => route.service === name);
   const isExposed = (name: string): boolean => isRouted(name) || (services[name]?.ports ?? []).length > 0;
@@ -102,8 +103,8 @@ export function receivesRequests(key: string, { services }: StackFile, { routes 
 }
 
 /** Which mounts one task may need to itself, or null. Even a scratch path may have a PID file. */
-function describeWrites(key: string, file: StackFile): string | null {
-  const service = serviceFactsOf('', key, file);
+function describeWrites(key: string, file: StackFile, { plainFiles }: Entry): string | null {
+  const service = withNonPlainData(serviceFactsOf('', key, file), { name: '', plainFiles });
   if (service.labels[LABEL.plainFiles] === 'true' || hasReplicas(file.services[key] ?? {})) return null;
   const user = userOf(service);
   const targets = Object.entries(user.targets).flatMap(([source, to]) => (user.readOnly.includes(source) ? [] : to));

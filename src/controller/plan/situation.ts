@@ -1,6 +1,7 @@
 import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import type { ObservedData } from '../../model/data/data-work.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
+import { clusterWithNonPlainData } from '../../model/data/non-plain-data.ts';
 import { withReportedDirectories } from '../../model/data/volatile-data.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { VolumeCopy } from '../../model/data/volumes.ts';
@@ -97,7 +98,7 @@ export function situationOf(
   {
     swarm: swarmResult,
     now,
-    stacks = [],
+    stacks: observedStacks = [],
     data,
     httpChecks,
     images,
@@ -106,8 +107,11 @@ export function situationOf(
   facts: PlanFacts,
   hasSpec: boolean,
 ): Situation {
-  const listedSwarm =
-    swarmResult.ok && swarmResult.value ? withReportedDirectories(swarmResult.value, record.backups) : null;
+  const { swarm: listedSwarm, stacks } = clusterWithNonPlainData(
+    swarmResult.ok && swarmResult.value ? withReportedDirectories(swarmResult.value, record.backups) : null,
+    observedStacks,
+    desired.spec.spec.stacks,
+  );
   const copies = recordedCopies(record, listedSwarm?.services);
   const afterMoves = withoutEmptiedVolumes(observedInfrastructure, listedSwarm, copies);
   const infrastructure = withoutRestoredData(afterMoves, listedSwarm, copies);

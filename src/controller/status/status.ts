@@ -1,4 +1,5 @@
 import { ok } from '../../base/result.ts';
+import { clusterWithNonPlainData } from '../../model/data/non-plain-data.ts';
 import { exposureNotices } from '../../model/exposure/notices.ts';
 import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import type { Plan } from '../../model/plan.ts';
@@ -93,7 +94,8 @@ function statusFileOf(input: StatusInput): StatusFile {
     ...(observed.routes && { routes: [...observed.routes] }),
   };
   const volumes = volumesStatusOf(input);
-  const nodeLoss = swarm && nodeLossesOf(swarm, volumes.volumes ?? []);
+  const answered = clusterWithNonPlainData(swarm, observed.stacks ?? [], desired?.spec.spec.stacks).swarm;
+  const nodeLoss = answered && nodeLossesOf(answered, volumes.volumes ?? []);
   const problems = healthProblemsOf({
     ...counts,
     ...volumes,

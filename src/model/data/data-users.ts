@@ -17,7 +17,7 @@ import { type DatabaseContents, isBind, normalizeSource } from './volumes.ts';
 /**
  * What a mount has. The first kind that applies counts.
  * - `exclusive`: the files of a database server, which needs them to itself.
- * - `scratch`: a cache, logs, temporary files, or data that a label gives up.
+ * - `scratch`: data that a label gives up, or by its path a cache, logs or temporary files, unless `plainFiles` is false.
  * - `files`: plain files, by the label `skep.plain-files`. Two versions may share them.
  * - `unknown`: anything else, which may be an embedded database such as SQLite.
  */
@@ -42,6 +42,8 @@ export interface DataUser {
   readonly devices: Readonly<Record<string, string>> | null;
   /** By source. An anonymous volume has its path in the container in place of a source. */
   readonly kinds: Readonly<Record<string, MountKind>>;
+  /** The sources that would be `scratch` by their paths, if `plainFiles` were not false for them. */
+  readonly apparentCaches: readonly string[];
   /** The sources and host directories that it only reads. */
   readonly readOnly: readonly string[];
   /** See `StorageFacts` for these three. */
@@ -93,7 +95,7 @@ export function userOf(service: StorageFacts & { readonly name: string; readonly
   // Kafka and NATS keep their data under /tmp by default.
   const mayHaveScratch =
     !database && !service.otherDatabaseTargets && !isReplicatingImage(image) && method?.way !== 'files';
-  const facts: Omit<DataUser, 'kinds'> = {
+  const facts: Omit<DataUser, 'kinds' | 'apparentCaches'> = {
     name,
     image,
     isJob,
@@ -122,13 +124,22 @@ export function userOf(service: StorageFacts & { readonly name: string; readonly
     database: discardedData.includes(database?.location?.source ?? '') ? null : database,
     otherDatabase: isClient || isDiscarded(labels) ? null : (service.otherDatabaseTargets ?? null),
   };
-  const user = { ...facts, kinds: kindsOf(service, facts, mayHaveScratch) };
+  const byPath = kindsOf(service, facts, mayHaveScratch);
+  const apparentCaches = (service.nonPlainData ?? []).filter(
+    (source) => byPath[source] === 'scratch' && !facts.isDiscarded && !discardedData.includes(source),
+  );
+  const kinds = { ...byPath, ...Object.fromEntries(apparentCaches.map((source) => [source, 'unknown' as const])) };
+  const user = { ...facts, kinds, apparentCaches };
   users.set(service, user);
   return user;
 }
 
 /** @param mayHaveScratch whether the path of a mount can show that its files do not matter */
-function kindsOf(service: StorageFacts, user: Omit<DataUser, 'kinds'>, mayHaveScratch: boolean): DataUser['kinds'] {
+function kindsOf(
+  service: StorageFacts,
+  user: Omit<DataUser, 'kinds' | 'apparentCaches'>,
+  mayHaveScratch: boolean,
+): DataUser['kinds'] {
   const { localData, pluginData = [], networkData = [], anonymousData = [], discardedData = [] } = service;
   const hasPlainFiles = service.labels[LABEL.plainFiles] === 'true' && !isDatabase({ ...service, image: user.image });
   function kindOf(source: string): MountKind {

@@ -52,7 +52,10 @@ export type Storage = Pick<
 
 /** All that the rules for data read of a service. */
 export type StorageFacts = Storage &
-  Pick<ServiceView, 'labels' | 'mode' | 'replicas' | 'constraints' | 'maxReplicasPerNode' | 'hostPorts'> & {
+  Pick<
+    ServiceView,
+    'nonPlainData' | 'labels' | 'mode' | 'replicas' | 'constraints' | 'maxReplicasPerNode' | 'hostPorts'
+  > & {
     /** Only for a declared service: the keys of its volumes that have a `name`, by that name. */
     readonly volumeKeys?: Readonly<Record<string, string>>;
     /** Only with `format: Compose`: the volumes that stand for a data directory or an anonymous volume. */

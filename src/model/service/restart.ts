@@ -1,12 +1,15 @@
 import { groupedBy } from '../../base/grouped-by.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { REMEDIATION_COMMANDS } from '../commands.ts';
+import { userOf } from '../data/data-users.ts';
 import { reasonVolatile } from '../data/volatile-data.ts';
 import { isScheduled } from '../jobs/schedule.ts';
 import { withoutPin } from '../policy/pin.ts';
+import { versionedMountsOf } from '../restart-risks.ts';
 import { meetsConstraints } from '../swarm/constraints.ts';
 import { LABEL } from '../swarm/labels.ts';
 import { isDiscarded } from '../swarm/local-data-item.ts';
+import type { ServiceView } from '../swarm/swarm-view.ts';
 import { hasExited, isServing, type ServiceInspection } from './inspection.ts';
 
 /** A change to a running service that is not drift. */
@@ -24,6 +27,8 @@ export interface RestartPlan {
   readonly dataNodes: readonly string[];
   /** The constraints that keep it there. Empty if its own constraints do. */
   readonly pin: readonly string[];
+  /** Each task must stop before its replacement starts. False retains the service's own update order. */
+  readonly mustStopFirst: boolean;
 }
 
 /**
@@ -58,12 +63,23 @@ export function planRestart(
   const isReportedVolatile = warnings?.some(({ reason }) => reason === 'AnonymousVolume');
   const volatileReason = reasonVolatile(service, isReportedVolatile ? 'its data directory' : undefined);
   if (volatileReason !== null) return fail(volatileReason);
-  if (localData.length + pluginData.length === 0 || isDiscarded(labels)) return ok({ dataNodes: [], pin: [] });
+  if (localData.length + pluginData.length === 0 || isDiscarded(labels))
+    return ok({ dataNodes: [], pin: [], mustStopFirst: false });
   if (anonymousData.length > 0)
     return fail(
       `a new task of ${name} would get an empty anonymous volume at ${anonymousData.join(', ')}: use a named volume, or label the service ${LABEL.data}=discard`,
     );
   return planPin(inspection);
+}
+
+/** Whether two tasks may run on the node with the data: they share only plain files, and both fit there. */
+function mayOverlap(service: ServiceView): boolean {
+  const user = userOf(service);
+  const { kinds, readOnly } = user;
+  // The label also covers a mount whose path makes it a cache.
+  const hasPlainFiles = service.labels[LABEL.plainFiles] === 'true' && versionedMountsOf(user).length === 0;
+  const isShareable = hasPlainFiles || Object.keys(kinds).every((source) => readOnly.includes(source));
+  return isShareable && service.hostPorts.length === 0 && service.maxReplicasPerNode === 0;
 }
 
 function planPin({ service, tasks, nodes }: ServiceInspection): Result<RestartPlan, string> {
@@ -84,7 +100,7 @@ function planPin({ service, tasks, nodes }: ServiceInspection): Result<RestartPl
       );
     for (const hostname of candidates) dataNodes.add(hostname);
   }
-  const plan = { dataNodes: [...dataNodes].sort(), pin: [] };
+  const plan = { dataNodes: [...dataNodes].sort(), pin: [], mustStopFirst: dataNodes.size > 0 && !mayOverlap(service) };
   if (mode === 'global') return ok(plan);
   // Constraints apply to all replicas alike, so they cannot keep each one with its own volume.
   const perReplica = [...service.localData, ...(service.pluginData ?? [])].find((source) => source.includes('{{'));

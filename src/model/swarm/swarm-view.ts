@@ -143,6 +143,8 @@ export interface ServiceView {
   readonly networkData?: readonly string[];
   /** Volumes with the label `skep.data: discard`. */
   readonly discardedData?: readonly string[];
+  /** Set from the stack's entry, not by providers: the sources whose `plainFiles` is false. Omitted if there are none. */
+  readonly nonPlainData?: readonly string[];
   /** The writable mounts of a database such as Redis or SQLite, by source. Omitted for other services, and by older agents. */
   readonly otherDatabaseTargets?: Readonly<Record<string, string>>;
   /** Named volume or host directory → where it is mounted. Omitted if there are none, and by older agents. */

@@ -97,14 +97,14 @@ async function sendUpdates(
       access.file.status.backups,
     );
     if (!planned.ok) return planned;
-    const { dataNodes, pin } = planned.value;
-    const protection = dataNodes.length > 0 ? { pin, stopFirst: true } : {};
+    const { dataNodes, pin, mustStopFirst } = planned.value;
+    const protection = dataNodes.length > 0 ? { pin, ...(mustStopFirst && { stopFirst: true }) } : {};
     // Docker rolls back to the previous spec, so the protection is applied on its own first. That replaces no task.
     const isProtected =
       dataNodes.length === 0 ||
       (prepared === pin.join() &&
         pin.every((constraint) => service.constraints.includes(constraint)) &&
-        service.updateOrder === 'stop-first');
+        (!mustStopFirst || service.updateOrder === 'stop-first'));
     const updated = await services.update(cluster, service, { ...protection, force: isProtected }, signal);
     const started = {
       ...planned.value,

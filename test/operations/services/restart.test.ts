@@ -62,6 +62,27 @@ describe('skep restart', () => {
     expect(deployments(cluster)).toBe(1);
   });
 
+  it('pins a service with only plain files, and retains its update order', async () => {
+    const updates: RestartUpdate[] = [];
+    const cluster = await aStackCluster((services) => ({
+      ...services,
+      update: (...args) => {
+        updates.push(args[2]);
+        return services.update(...args);
+      },
+    }));
+    await cluster.deploy({ db: { ...db, deploy: { ...db.deploy, labels: { 'skep.plain-files': 'true' } } } });
+    const [before] = await runningTasks(cluster, 'shop_db');
+    const { code, stderr } = await cluster.skep('restart', 'demo', 'shop_db');
+    expect([code, stderr]).toEqual([0, expect.stringContaining(`it stays on ${before?.node}.`)]);
+    const pin = [expect.stringMatching(/^node\.id==/)];
+    expect(updates).toEqual([
+      { pin, force: false },
+      { pin, force: true },
+      { pin: [], stopFirst: false, force: false },
+    ]);
+  });
+
   it('pins a service with local data and stops it first, before it replaces a task', async () => {
     const updates: RestartUpdate[] = [];
     const cluster = await aStackCluster((services) => ({

@@ -10,6 +10,7 @@ import {
 import { isExcludedFrom, surgeOf } from '../../../model/policy/surge.ts';
 import type { DesiredService } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member } from '../../../model/swarm/swarm-view.ts';
 import { keepsWaiting } from '../backups/awaiting.ts';
 import { acceptsTasks } from '../drains/placement.ts';
@@ -67,9 +68,15 @@ export function placementOf(
   const group = groupOf(user, change);
   if (!declared.data && !hasSharers(group)) return ANYWHERE;
   const data = dataNodesOf(user, group, change);
+  // The answer about plain files applies to edits. It neither pins nor holds a service that is deployed as declared.
+  const isUnchanged = service?.labels[LABEL.deployed] === declared.hash;
+  const hasOnlyCaches = user.sources.every(
+    (source) => user.kinds[source] === 'scratch' || (isUnchanged && user.apparentCaches.includes(source)),
+  );
   const placement =
-    permanentPlacement(user, data, change) ??
+    permanentPlacement(user, data, change, hasOnlyCaches) ??
     (keepsTasks ? ANYWHERE : temporaryPlacement(declared, user, data, change));
+  if (hasOnlyCaches && user.isHomeImplied && user.apparentCaches.length > 0) return placement;
   const findings = [
     ...displacement(user, change),
     ...stranded(user, data.locations, change),
@@ -130,12 +137,16 @@ function needsPermanentPin(user: DataUser, { group, groupNodes, nodes }: DataNod
  * Pins the service permanently to the node with its data, or reports why that is impossible. A service that only has
  * caches on several nodes may run anywhere. Null if it needs no permanent pin, or has no node to be pinned to yet.
  */
-function permanentPlacement(user: DataUser, data: DataNodes, change: DataChange): DataPlacement | null {
+function permanentPlacement(
+  user: DataUser,
+  data: DataNodes,
+  change: DataChange,
+  hasOnlyCaches: boolean,
+): DataPlacement | null {
   if (!needsPermanentPin(user, data, change)) return null;
   const { group, locations, groupNodes, nodes } = data;
   // Replicas may each have their own cache, unless the user's own label asks for one node.
-  const isCache = user.isHomeImplied && user.sources.every((source) => user.kinds[source] === 'scratch');
-  if (isCache && nodes.length > 1) return ANYWHERE;
+  if (user.isHomeImplied && hasOnlyCaches && nodes.length > 1) return ANYWHERE;
   const hasNoData = locations.length === 0 && groupNodes.length === 0;
   const obstacle = homeObstacle(user, nodes, hasNoData, change);
   if (obstacle) return { findings: [obstacle], nodes: [] };
