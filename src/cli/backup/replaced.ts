@@ -1,9 +1,8 @@
-import { createHash } from 'node:crypto';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { formatByteSize } from '../../model/bytes.ts';
 import { DEFAULT_RESTIC_IMAGE } from '../../model/cluster-spec/backups-schema.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
-import type { ReplacedData, ReplacedQuery } from '../../model/data/replaced-data.ts';
+import { type ReplacedData, type ReplacedQuery, replacedIdOf } from '../../model/data/replaced-data.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { withoutDigest } from '../../model/image-reference.ts';
 import { isoTime } from '../../model/iso-time.ts';
@@ -119,7 +118,7 @@ async function listOn(
     return {
       ...entry,
       ...(setup && { upgradedFrom: withoutDigest(setup.image) }),
-      id: createHash('sha256').update(`${node}/${entry.key}`).digest('hex').slice(0, 8),
+      id: replacedIdOf(node, entry.key),
       node,
       services: [...new Set([...(entry.service === null ? [] : [entry.service]), ...users.map(({ name }) => name)])],
     };

@@ -1,3 +1,6 @@
+import { sha256 } from '../hash.ts';
+import { fromIsoTime } from '../iso-time.ts';
+
 /** A volume or a directory that holds data which is no longer live. */
 interface ReplacedCopy {
   /** The service's volume or bind mount that had the data. */
@@ -33,4 +36,34 @@ export interface ReplacedQuery {
   readonly image: string;
   /** The bind mounts of the swarm's services. All volumes are searched. */
   readonly binds: readonly string[];
+}
+
+/** The restore or move that has set data aside. Its mark has its time, in UTC: `_moved_20261223_021005`. */
+export interface ReplacedBy {
+  readonly service: string;
+  readonly mark: string;
+}
+
+/** The `key` of what it has left. */
+export const replacedKeyOf = ({ service, mark }: ReplacedBy): string => service + mark;
+
+/** The ID that `skep replaced` takes. */
+export const replacedIdOf = (machine: string, key: string): string => sha256(`${machine}/${key}`).slice(0, 8);
+
+/** The volume that has the former contents of the source with this index. */
+export const replacedVolumeName = (by: ReplacedBy, index: number): string =>
+  `skep-replaced-${replacedKeyOf(by)}-${index}`;
+
+/** Null for any other volume. */
+export function parseReplacedVolume(name: string): ReplacedBy | null {
+  const [, service, mark] = /^skep-replaced-(.+)(_(?:moved|before)_\d{8}_\d{6})-\d+$/.exec(name) ?? [];
+  return service && mark ? { service, mark } : null;
+}
+
+export const isMoveMark = (mark: string): boolean => mark.startsWith('_moved_');
+
+/** The time in a mark or a directory's name, in ms since the epoch. Null if it has none. */
+export function timeOfMark(mark: string): number | null {
+  const [, year, month, day, hour, minute, second] = /_(\d{4})(\d\d)(\d\d)_(\d\d)(\d\d)(\d\d)/.exec(mark) ?? [];
+  return fromIsoTime(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`) || null;
 }

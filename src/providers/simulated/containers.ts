@@ -2,7 +2,7 @@ import type { MachineId } from '../../model/ids.ts';
 import { isDiscarded, isLocalFolder, isLocalVolume, type LocalDataItem } from '../../model/swarm/local-data-item.ts';
 import type { StackMount } from '../stacks.ts';
 import { databaseTasks, localDataOf } from '../swarm/list-local-data.ts';
-import { addLocalResource } from './local-resources.ts';
+import { addLocalResource, openForWriting } from './local-resources.ts';
 import { machineOfNode } from './reach.ts';
 import { REMOVAL_STOP_MS } from './times.ts';
 import type { WorldContainer, WorldService, WorldTask } from './workload.ts';
@@ -60,7 +60,8 @@ export function containersOn(
 export function createSources(machine: WorldMachine | undefined, mounts: readonly StackMount[], at: number): void {
   for (const mount of mounts) {
     const kind = kindOf(mount);
-    if (machine && kind && mount.Source) addLocalResource(machine, { kind, name: mount.Source, at });
+    const open = mount.ReadOnly ? addLocalResource : openForWriting;
+    if (machine && kind && mount.Source) open(machine, { kind, name: mount.Source, at });
   }
 }
 

@@ -2,13 +2,11 @@ import type { DataAction, DataResult, DataWork, Swap } from '../../model/data/da
 import type { Snapshot } from '../../model/data/snapshot.ts';
 import { sha256 } from '../../model/hash.ts';
 import type { StackContainer } from '../stacks.ts';
-import { addLocalResource, removeLocalResource } from './local-resources.ts';
-import type { World, WorldHelper, WorldMachine } from './world.ts';
+import { type Contents, EMPTY, replaceContents, setContentsAside, sourceOn, writesIn } from './disk-contents.ts';
+import { removeLocalResource } from './local-resources.ts';
+import type { World, WorldHelper, WorldMachine, WorldSnapshot } from './world.ts';
 
-/**
- * Simulates backups and copies. A volume's content is modelled only by timestamps: its last write, and the point in
- * time that a copy is complete up to.
- */
+/** Simulates backups, restores and the copies of moves. `disk-contents.ts` has the model of a volume's contents. */
 
 const JOB_DURATION_MS = 3_000;
 const DEFAULT_BACKUP_BYTES = 1_000_000;
@@ -73,30 +71,29 @@ export function settleDataJobs(world: World): void {
   }
 }
 
-/** A path is a directory, unless a service outside a stack has created it as a volume. */
-const kindOf = ({ things = [] }: WorldMachine, name: string) =>
-  things.find((resource) => resource.name === name)?.kind ?? (name.startsWith('/') ? 'folder' : 'volume');
-
-function replaceSource(machine: WorldMachine, name: string, at: number, hasUntil: number): void {
-  const kind = kindOf(machine, name);
-  removeLocalResource(machine, kind, name);
-  addLocalResource(machine, { kind, name, at, hasUntil });
-}
-
 function finish(world: World, machine: WorldMachine, { id, service, act, begunAt }: WorldHelper): DataResult {
   const snapshots = world.copies ?? [];
   const backups = () => snapshotsIn(world).filter((snapshot) => snapshot.service === service);
   const activeBytes = activeBytesOf(world, service, begunAt);
+  const contentsOf = (volumes: readonly string[]) => ({
+    volumes,
+    writes: Object.fromEntries(
+      volumes.map((name) => [name, writesIn({ ...world, at: begunAt }, machine, sourceOn(machine, name))]),
+    ),
+  });
   switch (act.kind) {
     case 'copy':
-      world.copies = [...snapshots, { id, service, at: begunAt, bytes: DEFAULT_BACKUP_BYTES, volumes: act.sources }];
+      world.copies = [
+        ...snapshots,
+        { id, service, at: begunAt, bytes: DEFAULT_BACKUP_BYTES, ...contentsOf(act.sources) },
+      ];
       return { problem: null, copied: { id, bytes: DEFAULT_BACKUP_BYTES } };
     case 'backup': {
       const live = world.swarms.flatMap(({ services }) => services).find(({ name }) => name === service);
       const bytes = world.dumpBytes ?? activeBytes ?? DEFAULT_BACKUP_BYTES;
       // An ID like restic's for users, and the job's ID for the traces of simulations.
       const snapshotId = activeBytes === null ? id : sha256(`${world.salt} ${id}`);
-      const content = { bytes, volumes: act.sources ?? live?.localData ?? [] };
+      const content = { bytes, ...contentsOf(act.sources ?? live?.localData ?? []) };
       world.copies = [
         ...snapshots,
         { id: snapshotId, service, at: begunAt, way: act.way, marks: act.marks ?? [], ...content },
@@ -114,40 +111,60 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
     case 'stage': {
       const copy = snapshots.find((snapshot) => snapshot.id === act.backup);
       if (!copy) return { problem: 'the repository has no such snapshot' };
-      machine.setAside = { ...machine.setAside, [`staged${act.mark}`]: copy.at };
+      machine.staged = { ...machine.staged, [act.mark]: copy };
       return { problem: null, ...(act.upgrade && COUNTED_ROWS) };
     }
     case 'swap':
-      return swap(world, machine, act);
+      return swap(world, machine, service, act);
     case 'aside':
-      machine.things = (machine.things ?? []).map((resource) =>
-        act.sources.includes(resource.name) ? { ...resource, hasUntil: 0 } : resource,
-      );
+      setContentsAside(world, machine, act.sources, { service, mark: act.mark });
+      if (world.copies) world.copies = snapshots.filter((snapshot) => snapshot.way || snapshot.service !== service);
       return { problem: null };
     case 'discard':
+      unstage(machine, act.mark);
+      return { problem: null };
     case 'undo':
       return { problem: null };
     case 'restore': {
       const copy = snapshots.find((snapshot) => snapshot.id === act.backup);
       if (!copy) return { problem: 'the repository has no such backup' };
       if (act.way !== 'files') return { problem: null };
-      for (const name of act.sources) {
-        if (act.isAhead) addLocalResource(machine, { kind: kindOf(machine, name), name, at: world.at, hasUntil: 0 });
-        else replaceSource(machine, name, world.at, copy.at);
-      }
+      if (act.isAhead) setContentsAside(world, machine, act.sources, { service, mark: act.mark });
+      for (const name of act.sources)
+        if (!act.isAhead) replaceContents(world, machine, name, contentsIn(copy, name));
+        else if (!sourceOn(machine, name)) replaceContents(world, machine, name, EMPTY);
       return { problem: null };
     }
   }
 }
 
-function swap(world: World, machine: WorldMachine, { sources, mark, undoes }: Swap): DataResult {
-  const { setAside = {} } = machine;
-  const replaced = sources.map((source) => `${source}${mark}`);
-  if (mark in setAside) return { problem: null, replaced };
-  const hasUntil = setAside[undoes ?? `staged${mark}`];
-  if (hasUntil === undefined) return { problem: 'there is no data to swap in', isUnchanged: true };
-  for (const name of sources) replaceSource(machine, name, world.at, hasUntil);
-  machine.setAside = { ...setAside, [mark]: world.at };
-  world.restoredVolumes = [...(world.restoredVolumes ?? []), ...sources];
+const contentsIn = ({ at, writes }: WorldSnapshot, volume: string): Contents => ({
+  hasUntil: at,
+  writes: writes?.[volume] ?? {},
+});
+
+export function unstage(machine: WorldMachine, mark: string): void {
+  const { [mark]: _, ...others } = machine.staged ?? {};
+  machine.staged = others;
+}
+
+function swap(world: World, machine: WorldMachine, service: string, { sources, mark, undoes }: Swap): DataResult {
+  const completed = machine.swaps?.[mark];
+  if (completed) return { problem: null, replaced: completed };
+  const staged = undoes === undefined ? machine.staged?.[mark] : undefined;
+  const undone = (machine.things ?? []).filter(
+    ({ replaced }) => replaced && replaced.mark === undoes && sources.includes(replaced.source),
+  );
+  if (!staged && undone.length === 0) return { problem: 'there is no data to swap in', isUnchanged: true };
+  const replaced = setContentsAside(world, machine, sources, { service, mark });
+  for (const source of sources) {
+    const { hasUntil = 0, wroteAt = 0, writes = {} } = undone.find((one) => one.replaced?.source === source) ?? {};
+    const contents = staged ? contentsIn(staged, source) : { hasUntil: Math.max(hasUntil, wroteAt), writes };
+    replaceContents(world, machine, source, contents);
+    world.restores = { ...world.restores, [source]: { machine: machine.id, at: world.at } };
+  }
+  for (const { kind, name } of undone) removeLocalResource(machine, kind, name);
+  unstage(machine, mark);
+  machine.swaps = { ...machine.swaps, [mark]: replaced };
   return { problem: null, replaced };
 }

@@ -1,12 +1,13 @@
 import { ok, type Result } from '../../base/result.ts';
+import { isMoveMark, type ReplacedData, replacedKeyOf, timeOfMark } from '../../model/data/replaced-data.ts';
 import type { MachineId } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { SwarmRef } from '../refs.ts';
 import type { ServiceData } from '../service-data.ts';
-import { snapshotsIn, startDataJob } from './data-work.ts';
+import { snapshotsIn, startDataJob, unstage } from './data-work.ts';
 import type { SimulatedOptions } from './infrastructure.ts';
 import { gone, unreachableResult } from './problems.ts';
-import { isReached, machineOf } from './reach.ts';
+import { isReached, machineOf, machineSpecOf } from './reach.ts';
 import type { World, WorldMachine } from './world.ts';
 
 /** Simulates the helper containers that copy service data. Their effects are in `data-work.ts`. */
@@ -14,7 +15,9 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
   function reachableMachine(world: World | null, id: MachineId): Result<WorldMachine, Problem> {
     const machine = world?.owner === owner ? machineOf(world, id) : undefined;
     if (!machine) return gone(`machine ${id}`);
-    return isReached(machine) ? ok(machine) : unreachableResult(id, 'its engine does not respond');
+    if (!isReached(machine)) return unreachableResult(id, 'its engine does not respond');
+    const refuses = machine.refusesDataWork ?? (world && machineSpecOf(world, machine) === 'refuses-data-work');
+    return refuses ? unreachableResult(id, 'Permission denied (publickey)') : ok(machine);
   }
   const onMachine = (
     ref: SwarmRef,
@@ -46,18 +49,21 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
     async listReplaced(ref, id) {
       const machine = reachableMachine(worlds.read(ref.cluster), id);
       if (!machine.ok) return machine;
-      return ok(
-        Object.keys(machine.value.setAside ?? {}).map((key) => {
-          const origin = key.startsWith('staged') ? ('staged' as const) : ('restore' as const);
-          return { key, origin, service: null, at: null, bytes: 0, copies: [] };
-        }),
-      );
+      return ok(replacedDataOn(machine.value));
     },
     removeReplaced: (ref, id, _query, key, signal) =>
       onMachine(ref, id, 'end-data-work', signal, (machine) => {
-        const { [key]: _removed, ...others } = machine.setAside ?? {};
-        machine.setAside = others;
+        machine.things = (machine.things ?? []).filter(({ replaced }) => !replaced || replacedKeyOf(replaced) !== key);
+        unstage(machine, key);
       }),
+    async runsService(ref, id, service) {
+      const world = worlds.read(ref.cluster);
+      const machine = reachableMachine(world, id);
+      if (!machine.ok) return machine;
+      const tasks = world?.swarms.flatMap((swarm) => swarm.tasks) ?? [];
+      const node = machine.value.membership?.node;
+      return ok(tasks.some((task) => task.service === service && task.node === node && task.state === 'running'));
+    },
     start: (ref, id, work, _repository, signal) =>
       onMachine(ref, id, 'begin-data-work', signal, (machine, world) => {
         if (machine.helper?.id !== work.id) machine.helper = startDataJob(world, machine, work);
@@ -67,4 +73,19 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
         delete machine.helper;
       }),
   };
+}
+
+function replacedDataOn({ things = [], staged = {} }: WorldMachine): readonly ReplacedData[] {
+  const entries = new Map<string, ReplacedData>();
+  for (const { name, replaced } of things) {
+    if (!replaced) continue;
+    const { service, mark, source } = replaced;
+    const key = replacedKeyOf(replaced);
+    const copies = [...(entries.get(key)?.copies ?? []), { source, location: name, directory: '' }];
+    const origin = isMoveMark(mark) ? 'move' : 'restore';
+    entries.set(key, { key, origin, service, at: timeOfMark(mark), bytes: 0, copies });
+  }
+  for (const [key, { service, bytes }] of Object.entries(staged))
+    entries.set(key, { key, origin: 'staged', service, at: timeOfMark(key), bytes, copies: [] });
+  return [...entries.values()];
 }

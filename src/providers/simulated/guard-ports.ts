@@ -64,6 +64,7 @@ export function guardData(guard: Guard, raw: ServiceData): ServiceData {
     observe: guard('data', 'observe', raw.observe),
     start: guard('data', 'start', raw.start),
     stop: guard('data', 'stop', raw.stop),
+    ...(raw.runsService && { runsService: guard('data', 'runsService', raw.runsService) }),
     list: guard('data', 'list', raw.list),
     listReplaced: guard('data', 'listReplaced', raw.listReplaced),
     removeReplaced: guard('data', 'removeReplaced', raw.removeReplaced),

@@ -3,7 +3,15 @@ import type { WorldLocalResource, WorldMachine } from './world.ts';
 
 /** Creates any missing volumes for a task that starts on this machine. */
 export function writeData(machine: WorldMachine | undefined, { localData }: WorldService, timestamp: number): void {
-  for (const name of localData) if (machine) addLocalResource(machine, { kind: 'volume', name, at: timestamp });
+  for (const name of localData) if (machine) openForWriting(machine, { kind: 'volume', name, at: timestamp });
+}
+
+/** Records that a task starts to write to the volume or directory, and creates it if it is missing. */
+export function openForWriting(machine: WorldMachine, resource: WorldLocalResource): void {
+  addLocalResource(machine, resource);
+  machine.things = (machine.things ?? []).map((other) =>
+    other.kind === resource.kind && other.name === resource.name ? { ...other, openedAt: resource.at } : other,
+  );
 }
 
 /** Records the last write to a task's volumes when the task exits. */

@@ -42,6 +42,9 @@ export function createMachineActions({ onWorld, onMachine }: ActionHelpers) {
     /** `docker volume rm` on the machine. */
     removeVolume: (cluster: ClusterName, id: MachineId, name: string) =>
       onMachine(cluster, id, (machine) => removeLocalResource(machine, 'volume', name)),
+    /** The node stays Ready, but skep's calls for data jobs fail there, or work again. */
+    refuseDataWork: (cluster: ClusterName, id: MachineId, refusesDataWork = true) =>
+      onMachine(cluster, id, (machine) => void Object.assign(machine, { refusesDataWork })),
     /** Sends the machine a termination notice, as a cloud provider does. A later notice replaces an earlier one. */
     announce: (cluster: ClusterName, id: MachineId, leaving: Leaving) =>
       onMachine(cluster, id, (machine) => void Object.assign(machine, { leaving })),

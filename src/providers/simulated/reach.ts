@@ -20,6 +20,10 @@ export function swarmOf(world: World, machine: WorldMachine): WorldSwarm | undef
 
 export const memberOf = (swarm: WorldSwarm, node: NodeId): WorldMember | undefined => memberById(swarm.members, node);
 
+/** The entry of `spec.simulated.machines` from which the machine was created. Some values give it a defect. */
+export const machineSpecOf = ({ record }: World, machine: WorldMachine | undefined): string | undefined =>
+  Object(record?.hashInputs[machine?.hash ?? '']).machine;
+
 /** Whether the machine's engine responds over the provider's own channel. */
 export function isEngineUp(machine: WorldMachine): boolean {
   return machine.state === 'running' && !machine.frozen;

@@ -10,7 +10,7 @@ import { bumpMemberVersion } from './raft.ts';
 import { isReached, machineOf, memberOf } from './reach.ts';
 import { constrain, place, rebalance, runJob } from './service-updates.ts';
 import { JOIN_MS, PEER_MS } from './times.ts';
-import { viewSwarm } from './view.ts';
+import { observeSwarm } from './view.ts';
 import type { World, WorldMachine, WorldMember, WorldSwarm } from './world.ts';
 import type { ChangeCause } from './world-store.ts';
 
@@ -80,7 +80,7 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
         const machine = engine?.isManager && world?.owner === owner ? machineOf(world, id) : undefined;
         if (!world || !machine || !isReached(machine)) continue;
         const withLeaderResult = swarmWithLeader(world, machine);
-        if (withLeaderResult.ok) return ok(viewSwarm(world, withLeaderResult.value, machine));
+        if (withLeaderResult.ok) return ok(observeSwarm(world, withLeaderResult.value, machine));
         if (withLeaderResult.problem.kind === 'no-leader') failure = withLeaderResult;
       }
       return failure;

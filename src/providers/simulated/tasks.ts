@@ -5,7 +5,7 @@ import { createSources } from './containers.ts';
 import { startCrashLoop } from './crash-loops.ts';
 import { recordTaskExit, writeData } from './local-resources.ts';
 import { hasAddress } from './network/faults.ts';
-import { machineOfNode, memberOf } from './reach.ts';
+import { machineOfNode, machineSpecOf, memberOf } from './reach.ts';
 import {
   isDesired,
   isEligibleNode,
@@ -81,6 +81,7 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
   const member = task.node === null ? undefined : memberOf(swarm, task.node);
   const evicted = task.node !== null && !mayStayOnNode(swarm, service, task, member);
   if (isDesired(task) && task.state !== 'complete' && (isSurplus(service, task) || evicted)) stop(task);
+  if (task.state === 'running' && isSurplus(service, task)) task.isScaledAway = true;
   if (task.node === null || !member?.inTouch) return;
   const bootedAt = machineOfNode(world, task.node)?.bootedAt ?? 0;
   if (task.state === 'running' && task.startedAt !== null && bootedAt > task.startedAt) {
@@ -128,10 +129,10 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
 /** Long after a move has ended, but before it is verified. */
 const LATE_CRASH = { afterMs: 100_000, code: 1 };
 
-/** The entry of `spec.simulated.machines` from which the node was created. Two values break the services that have data. */
+/** Two values of `spec.simulated.machines` break the services that have data. */
 function defectOf(world: World, { localData }: WorldService, node: NodeId): string | undefined {
   if (localData.length === 0) return undefined;
-  return Object(world.record?.hashInputs[machineOfNode(world, node)?.hash ?? '']).machine;
+  return machineSpecOf(world, machineOfNode(world, node));
 }
 
 /** A completed task stays desired unless Docker restarts it, so that its slot is not filled again. */
@@ -165,7 +166,8 @@ function fillSlot(
     .filter((task) => !history.includes(task));
   if (terminated.length > 0) swarm.tasks = swarm.tasks.filter((task) => !terminated.includes(task));
   const delayMs = last && restartCount > 0 && ownExitOf(last) ? RESTART_DELAY_MS : 0;
-  const notBefore = Math.max(world.at + delayMs, ...slotTasks.map((task) => task.changesAt ?? 0));
+  const exits = slotTasks.map(({ changesAt, isScaledAway }) => (isScaledAway ? 0 : (changesAt ?? 0)));
+  const notBefore = Math.max(world.at + delayMs, ...exits);
   swarm.tasks.push(newTask(world, service, slot, { notBefore, restarts: restartCount }));
 }
 

@@ -10,6 +10,7 @@ import {
 } from '../../model/swarm/swarm-view.ts';
 import type { StackContainer } from '../stacks.ts';
 import { parseService } from '../swarm/service-view.ts';
+import { listsStoppingTasks } from '../swarm/task-views.ts';
 import { listLocalData } from './containers.ts';
 import { viewManager } from './node-attributes.ts';
 import { isEngineUp, seesLeader, swarmOf } from './reach.ts';
@@ -108,6 +109,16 @@ export function viewSwarm(world: World, swarm: WorldSwarm, manager: WorldMachine
     options: swarm.options ?? DEFAULT_SWARM_OPTIONS,
     security: { rootExpiresAt: null, autolock: swarm.autolock ?? false, rootRotations: swarm.rootRotations ?? 0 },
   };
+}
+
+/** The swarm as a provider observes it. `viewSwarm` also has the stopping tasks that a real observation omits. */
+export function observeSwarm(world: World, swarm: WorldSwarm, manager: WorldMachine): SwarmView {
+  const view = viewSwarm(world, swarm, manager);
+  const listed = view.members.filter(listsStoppingTasks).map(({ id }) => id);
+  const tasks = view.tasks.filter(
+    ({ desired, nodeId }) => desired !== 'shutdown' || (nodeId && listed.includes(nodeId)),
+  );
+  return { ...view, tasks };
 }
 
 export function viewMember(swarm: WorldSwarm, member: WorldMember): Member {

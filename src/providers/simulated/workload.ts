@@ -97,6 +97,8 @@ export interface WorldTask {
   changesAt: number | null;
   /** The task does not start before this time, since its predecessor stops first. */
   notBefore: number;
+  /** A scale-down has stopped it. Docker then starts a new task in its slot without waiting for it. */
+  isScaledAway?: true;
   startedAt: number | null;
   detail: string | null;
   /** The service's constraints when the task was created. */

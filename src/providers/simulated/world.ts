@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { DataResult, DataWork } from '../../model/data/data-work.ts';
+import type { ReplacedBy } from '../../model/data/replaced-data.ts';
 import type { BackupMethodName } from '../../model/data/snapshot.ts';
 import type { Claim } from '../../model/hosts/observed-host.ts';
 import type { SshMachine } from '../../model/hosts/ssh-machines.ts';
@@ -51,8 +52,8 @@ export interface World {
   copies?: readonly WorldSnapshot[];
   /** Overrides the size of new backups, in bytes. */
   dumpBytes?: number;
-  /** The volumes that have been restored, if any. */
-  restoredVolumes?: readonly string[];
+  /** The machine on which each volume was last restored, and when. */
+  restores?: Readonly<Record<string, { readonly machine: MachineId; readonly at: number }>>;
   /**
    * The hosts' addresses, as last written with the record. Undefined if skep creates the machines or has no record yet.
    */
@@ -105,7 +106,16 @@ export interface WorldLocalResource extends LocalDataItem {
   readonly wroteAt?: number;
   /** For a copy, the time up to which it contains all writes. Undefined for the original. */
   readonly hasUntil?: number;
+  /** When a task that can write it last started. Undefined if none has. */
+  readonly openedAt?: number;
+  /** The writes that were copied into it. `writesIn` adds those of its own tasks. */
+  readonly writes?: Writes;
+  /** Set for a volume of replaced data. */
+  readonly replaced?: ReplacedBy & { readonly source: string };
 }
+
+/** Acknowledged writes: for each volume that tasks have written to, the time up to which they are included. */
+export type Writes = Readonly<Record<string, number>>;
 
 /** The helper container that runs a data job on one machine. */
 export interface WorldHelper extends DataWork {
@@ -125,6 +135,8 @@ export interface WorldSnapshot {
   readonly way?: BackupMethodName;
   readonly marks?: readonly string[];
   readonly volumes: readonly string[];
+  /** By volume. Undefined if the world has not seen the snapshot being taken. */
+  readonly writes?: Readonly<Record<string, Writes>>;
 }
 
 export interface WorldMachine {
@@ -170,8 +182,12 @@ export interface WorldMachine {
   leaving?: Leaving;
   /** The helper container for data jobs, if any. */
   helper?: WorldHelper;
-  /** Staged and replaced data, by mark: the time up to which it contains all writes. */
-  setAside?: Readonly<Record<string, number>>;
+  /** The machine is a healthy node, but skep's calls for data jobs fail, as when its SSH login does. */
+  refusesDataWork?: boolean;
+  /** Staged data, by mark. */
+  staged?: Readonly<Record<string, WorldSnapshot>>;
+  /** The volumes of replaced data that each completed swap has left, by mark. */
+  swaps?: Readonly<Record<string, readonly string[]>>;
   /** The containers of removed services that have not exited yet, if any. */
   stopping?: readonly (WorldContainer & { readonly exitsAt: number })[];
   /** The data on the machine's disk, if any. */

@@ -8,7 +8,7 @@ import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 import { describeProblem, isTimeout, type Problem } from '../../model/problem.ts';
-import { isFenced, LABEL } from '../../model/swarm/labels.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { Swarm } from '../swarm-control.ts';
 import type { ApiNode, ApiService, ApiSwarm, ApiTask } from './api.ts';
@@ -34,7 +34,7 @@ import { stateSizeOf } from './state-size.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 import { createSwarmUpdates } from './swarm-updates.ts';
 import { parseMember, parseSwarm } from './swarm-view.ts';
-import { viewTasks } from './task-views.ts';
+import { listsStoppingTasks, viewTasks } from './task-views.ts';
 
 /**
  * Timeout for reading the whole view from one manager, which normally takes 0.05 s. Without a leader, `GET /nodes`
@@ -144,11 +144,8 @@ async function readSwarmView(
   const desired = listed.some(lacksAddress)
     ? withFullNetworks(listed, services, await get<readonly ApiNetwork[]>('/networks', { scope: ['swarm'] }))
     : listed;
-  // Stopped tasks show when a drain has finished, and which services may have data on a node that is or was down.
   const members = nodes.map(parseMember);
-  const inactiveNodes = members.filter(
-    (node) => node.availability === 'drain' || node.state === 'down' || isFenced(node),
-  );
+  const inactiveNodes = members.filter(listsStoppingTasks);
   const stopping =
     inactiveNodes.length > 0
       ? await get<readonly ApiTask[]>('/tasks', {

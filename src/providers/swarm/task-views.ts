@@ -1,7 +1,8 @@
 import { oneLine } from '../../docker/problems.ts';
 import { redactTaskError } from '../../docker/redact-values.ts';
 import type { NodeId } from '../../model/ids.ts';
-import type { TaskView } from '../../model/swarm/swarm-view.ts';
+import { isFenced } from '../../model/swarm/labels.ts';
+import type { Member, TaskView } from '../../model/swarm/swarm-view.ts';
 import type { ApiService, ApiTask, ApiTaskSpec } from './api.ts';
 
 /**
@@ -77,6 +78,13 @@ function restartsOf(task: ApiTask, exited: readonly ApiTask[]): number {
   const since = Window === 0 ? Number.NEGATIVE_INFINITY : Date.parse(task.Status.Timestamp) - Window / 1e6;
   return createdTimes.slice(1).filter((createdAt) => createdAt > since).length;
 }
+
+/**
+ * Whether an observation has the node's tasks that were told to stop. They show when a drain has finished, and which
+ * services may have data on a node that is or was down.
+ */
+export const listsStoppingTasks = (node: Member): boolean =>
+  node.availability === 'drain' || node.state === 'down' || isFenced(node);
 
 const TERMINAL_STATES = new Set(['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']);
 

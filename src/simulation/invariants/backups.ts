@@ -82,7 +82,7 @@ const isOnlyInRepository = (volume: string, { before }: TracedChange): boolean =
   ) &&
   !before?.machines.some(({ things = [] }) => things.some(({ name }) => name === volume)) &&
   // A node that is lost after the restore needs another restore.
-  !before?.restoredVolumes?.includes(volume);
+  !before?.restores?.[volume];
 
 /** Whether the volumes differ only in their stack, and the stack of the former one is no longer declared. */
 function wasRenamed(former: string, volume: string, world: TracedChange['before']): boolean {

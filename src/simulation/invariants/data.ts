@@ -2,7 +2,6 @@ import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromLabels } from '../..
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { isDiscarded } from '../../model/swarm/local-data-item.ts';
-import type { ServiceView } from '../../model/swarm/swarm-view.ts';
 import { satisfiesConstraints } from '../../providers/simulated/scheduler.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldLocalResource, WorldMachine, WorldMember, WorldSwarm } from '../../providers/simulated/world.ts';
@@ -36,7 +35,9 @@ export const S13: Invariant = (trace) =>
       (task) =>
         task.nodeId === member.id &&
         task.state === 'running' &&
-        protectedServices.some((s) => s.id === task.serviceId && !isRestoredElsewhere(s, id, snapshot)),
+        protectedServices.some(
+          (s) => s.id === task.serviceId && !s.localData.every((volume) => isRestoredElsewhere(volume, id, change)),
+        ),
     );
     return hasProtectedData ? `S13 ${id} is destroyed with local data on it` : null;
   });
@@ -66,6 +67,7 @@ export const S16: Invariant = (trace) => {
     const lost = localData.find(
       (resource) =>
         isProtected(resource, id, snapshot) &&
+        !isRestoredElsewhere(resource.name, id, change) &&
         !isUnusedCopy(resource) &&
         !hasCompleteCopy(resource, change.before?.machines) &&
         resource.at < lastResponseAt(id, change) - MAX_OBSERVATION_AGE_MS,
@@ -86,22 +88,20 @@ const hasCompleteCopy = (
     things.some((other) => other.kind === kind && other.name === name && (other.hasUntil ?? 0) >= wroteAt),
   );
 
-function isProtected({ kind, name }: WorldLocalResource, id: string, snapshot: ClusterSnapshot): boolean {
+function isProtected({ kind, name, replaced }: WorldLocalResource, id: string, snapshot: ClusterSnapshot): boolean {
+  // Whether the files that a move has set aside may go depends on the other copies.
+  if (replaced && kind === 'free') return false;
   if (isDiscarded(memberOf(snapshot, id)?.labels) || poolOf(snapshot, id)?.localData === 'Discard') return false;
   const users = kind === 'volume' ? (snapshot.swarm?.services ?? []).filter((s) => s.localData.includes(name)) : [];
-  return (
-    users.length === 0 ||
-    users.some((s) => !isDiscarded(s.labels) && !s.mode.startsWith('global') && !isRestoredElsewhere(s, id, snapshot))
-  );
+  return users.length === 0 || users.some((s) => !isDiscarded(s.labels) && !s.mode.startsWith('global'));
 }
 
 /** On existing hosts, whose disks skep never erases, a restore onto another node releases the data that it has replaced. */
-function isRestoredElsewhere({ name, labels }: ServiceView, id: string, { record }: ClusterSnapshot): boolean {
-  if (!record?.spec.spec.hosts) return false;
-  const { operation, services = {} } = record.backups ?? {};
-  if (operation?.kind === 'restore' && operation.service === name && operation.data === 'new')
-    return operation.node !== id;
-  return services[name]?.aside !== undefined && ![id, null, AWAITING_RESTORE].includes(pinnedNodeFromLabels(labels));
+function isRestoredElsewhere(volume: string, id: string, { before, hosts }: TracedChange): boolean {
+  const restore = before?.restores?.[volume];
+  const own = before?.machines.find((machine) => machine.id === id)?.things?.find(({ name }) => name === volume);
+  // A later move may have brought the restored data here.
+  return hosts !== undefined && restore !== undefined && restore.machine !== id && (own?.at ?? 0) <= restore.at;
 }
 
 /**

@@ -76,8 +76,10 @@ function findUnneededSurge(name: ClusterName, { worlds }: EndState): string | un
   const pool = expand(record.spec, record.source, record.sizes).pools.find((one) => one.name === source.pool);
   const inPool = machines.filter((machine) => machine.pool === source.pool).sort((a, b) => b.createdAt - a.createdAt);
   const [newest] = inPool;
-  // A canceled move leaves a copy that has no writes.
-  const hasData = newest?.things?.some(({ hasUntil, wroteAt }) => hasUntil !== 0 || wroteAt !== undefined);
+  // A canceled move leaves only an empty volume, and a disposable copy that has no writes.
+  const hasData = newest?.things?.some(
+    ({ kind, hasUntil, wroteAt }) => wroteAt !== undefined || (kind !== 'free' && hasUntil !== 0),
+  );
   return pool && inPool.length > pool.count && newest?.hash === pool.machineHash && !hasData ? newest.id : undefined;
 }
 

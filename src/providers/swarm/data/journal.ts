@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { ignoreStatus } from '../../../docker/containers.ts';
 import { type Engine, segment } from '../../../docker/engine.ts';
+import { replacedVolumeName } from '../../../model/data/replaced-data.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { asLines } from './job.ts';
 
@@ -109,7 +110,7 @@ export function replacedDirectory(
   index: number,
   near: { readonly path: string; readonly isSibling: boolean },
 ): Area['replaced'] {
-  const volume = `skep-replaced-${service}${mark}-${index}`;
+  const volume = replacedVolumeName({ service, mark }, index);
   const path = near.isSibling ? `${near.path}.skep_${service}${mark}` : localVolumePath(near.path, volume);
   return { path, volume, isSibling: near.isSibling };
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { listVolumes } from '../../../docker/label-volume.ts';
 import { boundDirectoryOf } from '../../../model/data/admission.ts';
-import type { ReplacedData } from '../../../model/data/replaced-data.ts';
+import { isMoveMark, type ReplacedData, replacedKeyOf, timeOfMark } from '../../../model/data/replaced-data.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { deleteRequested, deleteVolume } from './deletion.ts';
 import { readingJob, renamingJob } from './host-access.ts';
@@ -77,13 +77,15 @@ async function findReplaced(context: NodeContext, binds: readonly string[]): Pro
     location: volume.Name,
     path: directoryOf(volume),
   }));
-  const restores = new Map([...labelled, ...journals].map(({ service, mark }) => [service + mark, { service, mark }]));
+  const restores = new Map(
+    [...labelled, ...journals].map(({ service, mark }) => [replacedKeyOf({ service, mark }), { service, mark }]),
+  );
   return [
     ...[...restores].flatMap(([key, { service, mark }]): readonly ReplacedEntry[] => {
       const belongsToRestore = (candidate: Pick<Journal, 'service' | 'mark'>): boolean =>
         candidate.service === service && candidate.mark === mark;
       const journal = journals.find(belongsToRestore);
-      const origin = mark.startsWith('_moved_') ? 'move' : originOf(journal && states.get(journal.path));
+      const origin = isMoveMark(mark) ? 'move' : originOf(journal && states.get(journal.path));
       // What an undo stages is listed under the restore that replaced it.
       const unused = origin === 'staged' && !journal?.undoes ? (journal?.areas ?? []) : [];
       const locations = [
@@ -96,7 +98,7 @@ async function findReplaced(context: NodeContext, binds: readonly string[]): Pro
       const names = locations.map(({ location }) => location).filter((location) => !location.startsWith('/'));
       return [
         {
-          item: { key, origin, service, at: timeIn(mark), bytes, copies },
+          item: { key, origin, service, at: timeOfMark(mark), bytes, copies },
           paths: locations.map(({ path }) => path),
           volumes: journal ? [...names, journal.volume] : names,
           ...(journal && { journal: journal.path }),
@@ -121,7 +123,7 @@ function folderIn(
     key: `${source}/${folder}`,
     origin: isInterrupted ? 'interrupted' : origin,
     service: null,
-    at: timeIn(folder),
+    at: timeOfMark(folder),
     bytes: kilobytes * 1024,
     copies: [{ source, location: source, directory: folder }],
   };
@@ -135,9 +137,3 @@ function originOf(state: string | undefined): ReplacedData['origin'] {
 }
 
 const directoryOf = ({ Mountpoint, Options }: Volume): string => boundDirectoryOf(Options) ?? Mountpoint;
-
-/** Marks contain their time in UTC: `_before_20261223_021005`. */
-function timeIn(mark: string): number | null {
-  const [, year, month, day, hour, minute, second] = /_(\d{4})(\d\d)(\d\d)_(\d\d)(\d\d)(\d\d)/.exec(mark) ?? [];
-  return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`) || null;
-}

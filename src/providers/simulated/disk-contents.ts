@@ -1,0 +1,68 @@
+import { isMoveMark, type ReplacedBy, replacedVolumeName } from '../../model/data/replaced-data.ts';
+import { addLocalResource, removeLocalResource } from './local-resources.ts';
+import type { World, WorldLocalResource, WorldMachine, Writes } from './world.ts';
+
+/** What the volumes of the simulated machines contain, and how data jobs exchange those contents. */
+
+/** The contents of a volume or directory, apart from its name. */
+export type Contents = Pick<WorldLocalResource, 'hasUntil' | 'writes'>;
+
+export const EMPTY: Contents = { hasUntil: 0 };
+
+export const sourceOn = ({ things = [] }: WorldMachine, name: string): WorldLocalResource | undefined =>
+  things.find((resource) => resource.name === name && resource.kind !== 'container');
+
+/** The writes that the volume or directory has now. A running task writes all the time. */
+export function writesIn(world: World, machine: WorldMachine, resource: WorldLocalResource | undefined): Writes {
+  if (resource?.openedAt === undefined) return resource?.writes ?? {};
+  const { name, at, openedAt, wroteAt = 0 } = resource;
+  const isWritten = world.swarms.some(({ tasks, services }) =>
+    tasks.some(({ node, state, service, container }) => {
+      if (node !== machine.membership?.node || state !== 'running' || machine.state !== 'running') return false;
+      if (container) return container.Mounts.some(({ Source, ReadOnly }) => Source === name && !ReadOnly);
+      return services.some(({ id, localData }) => id === service && localData.includes(name));
+    }),
+  );
+  return {
+    ...resource.writes,
+    [`${name} on ${machine.id} since ${at}`]: isWritten ? world.at : Math.max(openedAt, wroteAt),
+  };
+}
+
+/** Whether a task or a copy has put anything into it. */
+const hasContents = ({ hasUntil, openedAt, wroteAt }: WorldLocalResource): boolean =>
+  hasUntil !== 0 || openedAt !== undefined || wroteAt !== undefined;
+
+/** Gives the source other contents, and creates it if it is missing. */
+export function replaceContents(world: World, machine: WorldMachine, name: string, contents: Contents): void {
+  // A path is a directory, unless a service outside a stack has created it as a volume.
+  const kind = sourceOn(machine, name)?.kind ?? (name.startsWith('/') ? 'folder' : 'volume');
+  removeLocalResource(machine, kind, name);
+  addLocalResource(machine, { kind, name, at: world.at, ...contents });
+}
+
+/**
+ * Moves the contents of the sources to volumes of replaced data, and returns their names. As on a real node, those of a
+ * move are labelled as disposable, and an empty source leaves none.
+ */
+export function setContentsAside(
+  world: World,
+  machine: WorldMachine,
+  sources: readonly string[],
+  by: ReplacedBy,
+): readonly string[] {
+  return sources.flatMap((source, index) => {
+    const resource = sourceOn(machine, source);
+    if (!resource || !hasContents(resource)) return [];
+    const { hasUntil = world.at, wroteAt } = resource;
+    const name = replacedVolumeName(by, index);
+    addLocalResource(machine, {
+      ...{ kind: isMoveMark(by.mark) ? 'free' : 'volume', name, at: world.at, hasUntil },
+      ...(wroteAt !== undefined && { wroteAt }),
+      writes: writesIn(world, machine, resource),
+      replaced: { ...by, source },
+    });
+    replaceContents(world, machine, source, EMPTY);
+    return name;
+  });
+}
