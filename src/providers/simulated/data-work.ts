@@ -9,6 +9,8 @@ import type { World, WorldHelper, WorldMachine, WorldSnapshot } from './world.ts
 /** Simulates backups, restores and the copies of moves. `disk-contents.ts` has the model of a volume's contents. */
 
 const JOB_DURATION_MS = 3_000;
+/** How long the final copy of a move waits for containers that are stopping, as on a real node. */
+const EXIT_WAIT_MS = 15_000;
 const DEFAULT_BACKUP_BYTES = 1_000_000;
 /** A major upgrade compares the rows of its dump with those that it has loaded. */
 const COUNTED_ROWS = { proof: { of: 'rows', count: 1 } } as const;
@@ -24,12 +26,15 @@ function activeBytesOf({ swarms }: World, service: string, at: number): number |
 }
 
 export function startDataJob(world: World, machine: WorldMachine, work: DataWork): WorldHelper {
-  const busyVolume = volumesRequiredIdle(work.act).find((volume) => usersOf(world, machine, volume).length > 0);
-  const result =
-    busyVolume === undefined ? null : ({ problem: `a container still uses ${busyVolume}`, isInUse: true } as const);
+  const users = volumesRequiredIdle(work.act).flatMap((volume) =>
+    exitsOfUsers(world, machine, volume).map((exitsAt) => ({ volume, exitsAt })),
+  );
+  const busy = users.find(({ exitsAt }) => work.act.kind !== 'copy' || exitsAt > world.at + EXIT_WAIT_MS);
+  const result = busy ? ({ problem: `a container still uses ${busy.volume}`, isInUse: true } as const) : null;
+  const begunAt = busy ? world.at : Math.max(world.at, ...users.map(({ exitsAt }) => exitsAt));
   const bytes = work.act.kind === 'backup' ? activeBytesOf(world, work.service, world.at) : null;
   const durationMs = bytes === null ? JOB_DURATION_MS : Math.round(bytes / ACTIVE_DATA.copiedBytesPerMs);
-  return { ...work, begunAt: world.at, endsAt: world.at + durationMs, result };
+  return { ...work, begunAt, endsAt: begunAt + durationMs, result };
 }
 
 function volumesRequiredIdle(action: DataAction): readonly string[] {
@@ -41,17 +46,23 @@ function volumesRequiredIdle(action: DataAction): readonly string[] {
 export const snapshotsIn = ({ copies = [] }: World): readonly Snapshot[] =>
   copies.flatMap(({ id, service, at, bytes, way, marks = [] }) => (way ? { id, service, at, bytes, way, marks } : []));
 
-/** The tasks on a machine that mount a volume, including tasks that are stopping. */
-function usersOf({ swarms }: World, { membership, stopping = [] }: WorldMachine, volume: string): readonly string[] {
+/** When each container on a machine that mounts a volume will exit. Infinity unless it is stopping. */
+function exitsOfUsers(
+  { swarms }: World,
+  { membership, stopping = [] }: WorldMachine,
+  volume: string,
+): readonly number[] {
   const mountsIt = ({ Mounts }: StackContainer): boolean => Mounts.some(({ Source }) => Source === volume);
   const tasks = swarms.flatMap(({ services, tasks }) =>
-    tasks.flatMap(({ id, node, state, service, container }) => {
+    tasks.flatMap(({ node, state, desired, changesAt, service, container }) => {
       if (node !== membership?.node || (state !== 'running' && state !== 'starting')) return [];
       const sources = services.find((candidate) => candidate.id === service)?.localData;
-      return (container ? mountsIt(container) : sources?.includes(volume)) ? id : [];
+      return (container ? mountsIt(container) : sources?.includes(volume))
+        ? (desired === 'shutdown' && changesAt) || Infinity
+        : [];
     }),
   );
-  return [...tasks, ...stopping.filter(({ spec }) => mountsIt(spec)).map(({ task }) => task)];
+  return [...tasks, ...stopping.filter(({ spec }) => mountsIt(spec)).map(({ exitsAt }) => exitsAt)];
 }
 
 /** Completes the jobs that are due. A job fails if its machine stopped. */

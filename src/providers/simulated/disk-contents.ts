@@ -25,7 +25,7 @@ export function writesIn(world: World, machine: WorldMachine, resource: WorldLoc
   );
   return {
     ...resource.writes,
-    [`${name} on ${machine.id} since ${at}`]: isWritten ? world.at : Math.max(openedAt, wroteAt),
+    [`${name} on ${machine.id} since ${at}`]: isWritten ? world.at : Math.min(world.at, Math.max(openedAt, wroteAt)),
   };
 }
 

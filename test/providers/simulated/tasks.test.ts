@@ -82,9 +82,13 @@ describe('tasks in a simulated swarm', () => {
     await world.clock.step(3_000);
     const back = await world.look();
     expect(back.members.map(({ state }) => state)).not.toContain('down');
-    expect(back.tasks.filter(({ nodeId }) => nodeId === down?.id)).toEqual(left);
+    // As on a real swarm, an observation omits the stopping tasks of an active node.
+    expect(back.tasks.filter(({ nodeId }) => nodeId === down?.id)).toEqual([]);
+    const stateOfLeft = () =>
+      world.worlds.read(world.cluster)?.swarms[0]?.tasks.find((task) => task.id === left[0]?.id)?.state;
+    expect(stateOfLeft()).toBe('running');
     await world.clock.step(3_000);
-    expect((await world.look()).tasks.filter(({ nodeId }) => nodeId === down?.id)).toEqual([]);
+    expect(stateOfLeft()).toBe('shutdown');
     expect(await running(world)).toHaveLength(3);
   });
 
