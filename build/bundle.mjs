@@ -4,20 +4,29 @@
 //
 // Usage: node build/bundle.mjs      after tsc. `npm run build` runs both
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { basename, isAbsolute, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
+import { asciiSource } from './ascii-source.mjs';
 
 const DIST = fileURLToPath(new URL('../dist/', import.meta.url));
 const OUT = join(DIST, 'bundle');
 /** The other dependencies stay in node_modules: they have native code, read their own files, or are rarely loaded. */
-const BUNDLED = /^(chokidar|commander|croner|hono|@hono\/node-server|picocolors|readdirp|yaml|zod)(\/|$)/;
+const BUNDLED = /^(chokidar|commander|croner|dockerode|hono|@hono\/node-server|picocolors|readdirp|yaml|zod)(\/|$)/;
+/** dockerode needs these for its own SSH and TLS connections, for BuildKit's sessions and for build contexts. skep uses none of those. */
+const UNUSED_BY_DOCKERODE = /^(ssh2|split-ca|@grpc\/grpc-js|@grpc\/proto-loader|protobufjs|tar-fs)$/;
+/** The modules that start a thread, and the entry point of each thread. */
+const THREADS = {
+  'parse-worker.js': 'controller/loop/parse-worker-thread.js',
+  'acme-worker.js': 'controller/sites/acme-worker-thread.js',
+};
 
 /** Every command starts with these. Each becomes one chunk, with all of its static imports that no earlier one has. */
 const LAYERS = { startup: 'main', 'run-exec': 'cli/run-exec', 'run-cli': 'cli/run-cli' };
 
 /**
- * A module finds manifests and programs relative to its own place in dist/. Only the parser's thread is beside the chunks.
+ * A module finds manifests and programs relative to its own place in dist/. Only the threads are beside the chunks.
  * @type {import('rolldown').Plugin}
  */
 const keepModuleUrls = {
@@ -25,7 +34,7 @@ const keepModuleUrls = {
   transform: {
     filter: { code: 'import.meta.url' },
     handler(code, id) {
-      if (!id.startsWith(DIST) || basename(id) === 'parse-worker.js') return null;
+      if (!id.startsWith(DIST) || basename(id) in THREADS) return null;
       const path = JSON.stringify(relative(OUT, id).replaceAll(sep, '/'));
       return code.replaceAll('import.meta.url', `new URL(${path}, import.meta.url).href`);
     },
@@ -44,6 +53,29 @@ const keepBuiltinsLazy = {
       (_, names, id) => `const ${names.replaceAll(' as ', ': ')} = globalThis.process.getBuiltinModule(${id});`,
     ),
 };
+
+const EMPTY_MODULE = '\0empty.cjs';
+
+/**
+ * Loading these packages would take three quarters of dockerode's memory. The empty module is a function, because
+ * dockerode calls split-ca whenever DOCKER_CERT_PATH is set.
+ * @type {import('rolldown').Plugin}
+ */
+const emptyUnusedPackages = {
+  name: 'empty-unused-packages',
+  resolveId: { filter: { id: UNUSED_BY_DOCKERODE }, handler: () => EMPTY_MODULE },
+  load: { filter: { id: /empty\.cjs$/ }, handler: (id) => (id === EMPTY_MODULE ? 'module.exports = () => {};' : null) },
+};
+
+/**
+ * A bundled package brings its own dependencies along.
+ * @param {string} id
+ * @param {string | undefined} importer
+ */
+function isExternal(id, importer) {
+  if (id.startsWith('.') || id.startsWith('\0') || isAbsolute(id)) return false;
+  return isBuiltin(id) || (Boolean(importer?.startsWith(DIST)) && !BUNDLED.test(id));
+}
 
 /**
  * The license of each package that these modules belong to. Throws if a package has none.
@@ -77,11 +109,11 @@ function write(files) {
 }
 
 const build = await rolldown({
-  input: [join(DIST, 'main.js'), join(DIST, 'controller/loop/parse-worker-thread.js')],
+  input: [join(DIST, 'main.js'), ...Object.values(THREADS).map((path) => join(DIST, path))],
   platform: 'node',
   tsconfig: false,
-  external: (id) => !id.startsWith('.') && !isAbsolute(id) && !BUNDLED.test(id),
-  plugins: [keepModuleUrls, keepBuiltinsLazy],
+  external: isExternal,
+  plugins: [emptyUnusedPackages, keepModuleUrls, keepBuiltinsLazy],
   checks: { ineffectiveDynamicImport: false, pluginTimings: false },
   // Its comments would name the directory of the build, and a release must be reproducible.
   experimental: { attachDebugInfo: 'none' },
@@ -97,5 +129,5 @@ const { output } = await build.generate({
 });
 await build.close();
 const chunks = output.filter((file) => file.type === 'chunk');
-const files = new Map(chunks.map(({ fileName, code }) => [fileName, code]));
+const files = new Map(chunks.map(({ fileName, code }) => [fileName, asciiSource(code, fileName)]));
 write(files.set('LICENSES.txt', licensesOf(chunks.flatMap(({ moduleIds }) => moduleIds))));

@@ -85,9 +85,12 @@ export function createEngine({ clock, connect, poolSize, limitMs = DEFAULT_TIMEO
     return Object.assign(new http.Agent(options), { createConnection, [inspect.custom]: () => 'agent' });
   }
 
-  /** The host name is never resolved, since the agent opens every connection (the typings lack this option). */
+  /**
+   * The host name is never resolved, since the agent opens every connection (the typings lack this option). Without
+   * `protocol`, dockerode would take it from DOCKER_HOST.
+   */
   function clientOf(Client: typeof Docker, agent: http.Agent): Docker {
-    const options = { host: 'http://engine', port: 80, agent };
+    const options = { host: 'http://engine', port: 80, protocol: 'http' as const, agent };
     const client = clients.get(agent) ?? new Client(options);
     clients.set(agent, client);
     return client;
@@ -140,7 +143,7 @@ export function createEngine({ clock, connect, poolSize, limitMs = DEFAULT_TIMEO
 
 let loadedClient: typeof Docker | undefined;
 
-/** dockerode loads gRPC and an SSH library, which would delay every command that may never call an engine. */
+/** Loading dockerode would delay every command that never calls an engine. */
 export async function loadClient(): Promise<typeof Docker> {
   loadedClient = (await import('dockerode')).default;
   return loadedClient;
