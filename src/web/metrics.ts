@@ -1,4 +1,4 @@
-import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import type { Clock } from '../base/clock.ts';
 import { EVENTS, type EventSink } from '../base/events.ts';
 import type { QueueDepth } from '../controller/loop/work-queue.ts';
@@ -6,6 +6,7 @@ import type { StatusStore } from '../controller/store/status-files.ts';
 import type { FleetName } from '../model/fleet-name.ts';
 import { fromIsoTime } from '../model/iso-time.ts';
 import type { IndexFile } from '../model/status/fleet-status.ts';
+import { registerProcessMetrics } from './process-metrics.ts';
 
 /** Prometheus metrics. As an event sink, it counts events. */
 export interface Metrics extends EventSink {
@@ -24,9 +25,6 @@ interface MetricsDependencies {
 }
 
 const RECONCILE_DURATION_BUCKETS = [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100];
-
-/** Node metrics that are named like counters but are not. `promtool check metrics` rejects them. */
-const MISNAMED = ['handles', 'requests', 'resources'].map((kind) => `nodejs_active_${kind}_total`);
 
 /**
  * Label cardinality is kept low: no tasks, no free text, nodes only while they have a problem or a skipped check, and
@@ -171,11 +169,8 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsD
     },
     observeReconcile: (durationMs) => reconcileDuration.observe(durationMs / 1000),
     async read() {
-      // Node's default metrics run a 100 Hz timer, so they start with the first scrape.
-      if (!hasBeenScraped) {
-        collectDefaultMetrics({ register: registry });
-        for (const name of MISNAMED) registry.removeSingleMetric(name);
-      }
+      // These run a timer, so they start with the first scrape.
+      if (!hasBeenScraped) registerProcessMetrics(registry);
       hasBeenScraped = true;
       const index = await statuses.readIndex();
       const depth = queue?.();
