@@ -42,8 +42,8 @@ const MAX_TIMEOUT_FACTOR = 10;
 /** Minimum interval between two checks of the CPU time. */
 const MIN_CPU_POLL_MS = 10;
 
-/** An idle thread keeps about 15 MB, and a new one starts in under a second. Edits that follow each other share one. */
-const IDLE_MS = 120_000;
+/** An idle thread keeps about 17 MB, and a new one starts in under a second. The files of one change share a thread. */
+const IDLE_MS = 5_000;
 
 const CLOSED = 'was not parsed: the parser is closed';
 
