@@ -25,7 +25,7 @@ export interface OrderDeps {
   readonly isUrgent: boolean;
   /** Null if the spec turns the check off. */
   readonly selfCheck: ((host: string) => Promise<Obstacle | null>) | null;
-  /** Loading the ACME library blocks the process for a moment, which must not interrupt an order that already counts. */
+  /** Runs before an order is recorded, so that a library that cannot be loaded uses up none of the rate limit. */
   loadAcme(): Promise<{ readonly orderCertificate: typeof orderCertificate }>;
 }
 

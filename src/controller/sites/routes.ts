@@ -23,6 +23,7 @@ import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
 import { type BackupStoresOptions, readBackupEnv } from '../backup-stores.ts';
+import { createAcmeLoader } from './acme-worker.ts';
 import type { Topology } from './proxy-service.ts';
 import type { SyncDeps } from './sync-routes.ts';
 
@@ -135,6 +136,7 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
   const clusters = new Map<ClusterName, ClusterRoutes>();
   const passes = new Set<Promise<void>>();
   const closed = new AbortController();
+  const loadAcme = createAcmeLoader();
 
   async function readFile({ path }: RoutesRef, name: string, signal: AbortSignal): Promise<Result<string, string>> {
     const bytes = await readBackupEnv(options, path, name, signal);
@@ -171,7 +173,7 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
         waitingNodes: waitingNodes.map((node) => createProxyStore(node, mayWrite, signal)),
         readFile: (name) => readFile(ref, name, signal),
         selfCheck: (host, thumbprint) => selfCheck(host, { thumbprint, nameserver: acme?.nameserver, clock }, signal),
-        loadAcme: () => import('./acme.ts'),
+        loadAcme,
       },
       signal,
     ).finally(() => {
