@@ -13,8 +13,8 @@ const root = new URL('..', import.meta.url).pathname;
 const { startNewcomerSite } = (await runnerImport(join(root, 'test/support/hosts/newcomer.ts'))).module;
 
 const minutes = Number(process.argv[2] ?? 10);
-/** The controller watches a new deployment for a while. */
-const SETTLE_MS = 60_000;
+/** The controller watches a new deployment for five minutes. */
+const SETTLE_MS = 310_000;
 const COMPOSE = `name: shop
 services:
   web:

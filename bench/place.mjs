@@ -2,14 +2,15 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus, tmpdir, totalmem } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
 export const root = fileURLToPath(new URL('..', import.meta.url));
 export const image = process.env.BENCH_IMAGE ?? 'skep-node:28.5';
 /** `BENCH_SKEP` names another built checkout to measure. */
-export const program = join(process.env.BENCH_SKEP ?? root, 'bin/skep.js');
+export const measured = resolve(process.env.BENCH_SKEP ?? root);
+export const program = join(measured, 'bin/skep.js');
 const script = `${root}/test/env/engine`;
 
 /**

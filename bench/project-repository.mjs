@@ -9,7 +9,7 @@ import { program, root } from './place.mjs';
 import { CLUSTER, SERVICE_IMAGE } from './single-node.mjs';
 
 /** Shorter than the default of five minutes, so that no release is still watched when the idle time starts. */
-export const WATCH_SECONDS = 30;
+const WATCH_SECONDS = 30;
 const PORT = 8080;
 /** The server has it. No registry listens there, so resolving its digest fails at once. */
 const PULLED_IMAGE = '127.0.0.1:1/service:1';

@@ -12,8 +12,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { runnerImport } from 'vite';
 import { startBuilder } from './builder.mjs';
 import { machine, percentile, printTimeline, root } from './place.mjs';
-import { createProject, WATCH_SECONDS } from './project-repository.mjs';
-import { cpuSeconds, PROCESSES, printIdleUsage } from './server-usage.mjs';
+import { createProject } from './project-repository.mjs';
+import { cpuSeconds, describeControllerMemory, PROCESSES, printIdleUsage } from './server-usage.mjs';
 import { CLUSTER, openInstalledNode } from './single-node.mjs';
 
 const [PROJECTS = 30, RELEASES = 5, MINUTES = 1] = process.argv.slice(2).map(Number);
@@ -23,6 +23,8 @@ const REQUEST_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 180_000;
 /** A longer time between two responses counts as an outage. */
 const OUTAGE_MS = 500;
+/** By then the watch has ended, and so has every thread that parsed the spec or ordered a certificate, also in skep 0.12. */
+const IDLE_AFTER_MS = 125_000;
 /** What `skep deploy` prints at the start of a phase. */
 const PHASES = { 'Building ': 'build starts', 'Changes:': 'planned', 'Sent ': 'sent' };
 
@@ -93,11 +95,11 @@ async function reconciliations() {
 
 /** An update of the node that changes nothing makes the controller observe, plan and write the status. */
 async function measureRest() {
-  await sleep(5_000);
-  const before = await reconciliations();
-  for (const end = Date.now() + WATCH_SECONDS * 1_000; Date.now() < end; await sleep(3_000))
-    await place.onNode('docker node update --availability active $(docker node ls -q)');
+  await sleep(IDLE_AFTER_MS);
   await printIdleUsage(place.onNode, MINUTES);
+  const before = await reconciliations();
+  for (let i = 0; i < 10; i++, await sleep(3_000))
+    await place.onNode('docker node update --availability active $(docker node ls -q)');
   const [count, total] = (await reconciliations()).map((value, i) => value - before[i]);
   console.log(`a reconciliation without a change: ${Math.round((1_000 * total) / count)} ms, the mean of ${count}`);
   const record = await place.onNode(
@@ -141,6 +143,29 @@ async function measureReleases() {
   return medians;
 }
 
+/** Counts the requests of one more release in Docker's debug log, which would distort the times. */
+async function countRequests() {
+  const [{ commit, release }] = projects;
+  const setDebug = (isOn) =>
+    place.onNode(
+      `/opt/skep-controller/current/node -e "$0" && pkill -HUP -x dockerd && sleep 1`,
+      `const file = '/etc/docker/daemon.json', old = fs.existsSync(file) ? JSON.parse(fs.readFileSync(file)) : {};
+       fs.mkdirSync('/etc/docker', { recursive: true });
+       fs.writeFileSync(file, JSON.stringify({ ...old, debug: ${isOn} }))`,
+    );
+  await commit();
+  await setDebug(true);
+  const [[before], since] = [await reconciliations(), Math.floor(Date.now() / 1_000)];
+  await release();
+  const [[after], log] = [
+    await reconciliations(),
+    await place.onNode(`journalctl -u docker -o cat --since @${since} | grep /services`),
+  ];
+  await setDebug(false);
+  const lists = log.split('\n').filter((line) => /\/services(\?status=\w+)?("|$)/.test(line)).length;
+  console.log(`a release takes ${after - before} reconciliations, and ${lists} lists of all services`);
+}
+
 /** Visits the existing sites in turn, while the first project gets another domain. */
 async function measureNewDomain(host) {
   const [{ name, release, routeFlag }] = projects;
@@ -166,9 +191,12 @@ try {
   const spec = readFileSync(join(place.specs, `${CLUSTER}.yaml`), 'utf8');
   const team = { base, spec, https: lab.https, env: await startBuilder(place, base) };
   console.log(machine());
+  await sleep(30_000);
+  console.log(`30 s after skep init, the controller has ${await describeControllerMemory(place.onNode)}`);
   await growTo(1, team);
   await measureRest();
   const alone = await measureReleases();
+  await countRequests();
   await measureNewDomain('second.test');
   await projects[0].release('--remove-route second.test');
   while (projects.length < PROJECTS) {

@@ -32,6 +32,7 @@ const NAMES = [
   'route',
   'stack-pages',
   'stacks',
+  'standby',
   'upgrade',
   'web',
   'web-services',

@@ -26,15 +26,42 @@ export async function cpuSeconds(onServer, selection) {
   return ticks.reduce((sum, each) => sum + Number(each), 0) / TICKS_PER_SECOND;
 }
 
-/** The proportional set size (PSS) counts a page once, however many processes share it. */
-async function describeMemory(onServer, selection) {
+/**
+ * In MB. The proportional set size (PSS) counts a page once, however many processes share it. Anonymous memory is the
+ * part that the kernel cannot drop when memory is short.
+ * @param {OnServer} onServer
+ */
+async function readMemory(onServer, selection) {
   const text = `${await readEach(onServer, selection, 'status')}\n${await readEach(onServer, selection, 'smaps_rollup')}`;
   const megabytes = (field) =>
     Math.round(
       [...text.matchAll(new RegExp(`^${field}:\\s+(\\d+) kB`, 'gm'))].reduce((sum, [, kB]) => sum + Number(kB), 0) /
         1_024,
     );
-  return `${megabytes('VmRSS')} MB resident (peaks add up to ${megabytes('VmHWM')} MB), ${megabytes('Pss')} MB PSS`;
+  return {
+    resident: megabytes('VmRSS'),
+    anonymous: megabytes('RssAnon'),
+    peaks: megabytes('VmHWM'),
+    pss: megabytes('Pss'),
+  };
+}
+
+/** @param {OnServer} onServer */
+async function describeMemory(onServer, selection) {
+  const { resident, anonymous, peaks, pss } = await readMemory(onServer, selection);
+  return `${resident} MB resident (${anonymous} MB anonymous, peaks add up to ${peaks} MB), ${pss} MB PSS`;
+}
+
+/**
+ * The memory of the controller's own process, beside that of an idle process of the same Node.js.
+ * @param {OnServer} onServer
+ */
+export async function describeControllerMemory(onServer) {
+  const script = `setTimeout(() => console.log(fs.readFileSync("/proc/self/status", "utf8")), 500)`;
+  const empty = await onServer(`/opt/skep-controller/current/node -e '${script}'`);
+  const emptyMegabytes = Number(/^RssAnon:\s+(\d+) kB/m.exec(empty)?.[1]) / 1_024;
+  const { resident, anonymous } = await readMemory(onServer, '-o -u skep-controller');
+  return `${resident} MB resident, ${anonymous} MB anonymous: ${(anonymous / emptyMegabytes).toFixed(1)} times an empty Node.js`;
 }
 
 /**

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { runnerImport } from 'vite';
-import { document, image, openPlace, root } from './place.mjs';
+import { document, image, measured, openPlace } from './place.mjs';
 
 export const SERVICE_IMAGE = 'skep-test-service:1';
 export const CLUSTER = 'one';
@@ -64,7 +64,7 @@ export async function openSingleNode(name, options = {}) {
  */
 export async function openInstalledNode(name, prepare = async (_site, _server) => {}) {
   const { startManagersSite, MANAGERS_SERVICE_IMAGE } = (
-    await runnerImport(join(root, 'test/support/hosts/managers.ts'))
+    await runnerImport(join(measured, 'test/support/hosts/managers.ts'))
   ).module;
   const site = await startManagersSite(name, ['s1'], { managers: 0 });
   const { engine, hosts, laptop } = site;

@@ -57,10 +57,11 @@ export function withDowntime<T extends Services>(current: T, stacks: Stacks, inp
  * If skep removed the last eligible node because the spec says so, that is no outage.
  */
 function hasLostLastNode(service: ServiceStatus, input: StatusInput): boolean {
+  if (service.running > 0) return false;
   const { before, observed, plan } = input;
   const live = observed.swarm.ok ? observed.swarm.value?.services.find(({ name }) => name === service.name) : undefined;
   const previous = before?.status.services?.find(({ name }) => name === service.name);
-  if (service.running > 0 || live?.mode !== 'global' || live.restart !== 'any' || !previous) return false;
+  if (live?.mode !== 'global' || live.restart !== 'any' || !previous) return false;
   if (previous.downtime === 'planned') return plan.holds.length > 0 || isPlanned(service, previous, input);
   return (
     previous.running > 0 || (before?.status.servicesBelowStrength.some(({ name }) => name === service.name) ?? false)

@@ -61,8 +61,9 @@ export function withRetainedCauses<T extends Services>(
 ): T {
   if (!current.services || !before?.status.services) return current;
   const live = observed.swarm.ok ? (observed.swarm.value?.services ?? []) : [];
+  const withCause = before.status.services.filter(({ cause }) => cause);
   const services = current.services.map((service) => {
-    const previous = before.status.services?.find(({ name }) => name === service.name);
+    const previous = withCause.find(({ name }) => name === service.name);
     if (service.cause || !previous?.cause || !RECURRING.includes(previous.cause.reason)) return service;
     const [stack, earlier] = [stacks, before.status.stacks].map((all) =>
       all?.find(({ name }) => name === service.stack),

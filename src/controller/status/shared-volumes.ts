@@ -29,12 +29,13 @@ export function sharedVolumeNotices(swarm: SwarmView, machines: readonly Machine
     ({ desired, state, nodeId }) =>
       state === 'running' && (desired === 'running' || (nodeId && liveNodes.includes(nodeId))),
   );
+  const databases = swarm.services.filter((service) => userOf(service).database?.location);
   return [...servicesBySource(swarm)].flatMap(([source, services]) => {
     if (isTemplate(source)) return [];
     const isShared =
       isRemote(source, services.map(userOf), { nodes }) ||
       (isBind(source) && services.some(({ labels }) => hasSharedBinds(labels)));
-    const current = twoWriters(source, services, isShared, { ...swarm, tasks });
+    const current = twoWriters(source, services, isShared, { ...swarm, services: databases, tasks });
     return [
       ...(current.length > 0 ? current : earlierWriters(source, services, nodes, now)),
       ...(isShared ? [] : groupsOf(source, services, swarm).flatMap((group) => split(source, group, swarm))),
@@ -42,7 +43,7 @@ export function sharedVolumeNotices(swarm: SwarmView, machines: readonly Machine
   });
 }
 
-/** @param swarm with only the tasks that run */
+/** @param swarm with only the database servers, and the tasks that run */
 function twoWriters(source: string, services: readonly ServiceView[], isShared: boolean, swarm: SwarmView): Notice[] {
   // Another volume may lead to the same directory.
   const places = services.map((service) => placeOf(userOf(service), source));

@@ -9,6 +9,7 @@ import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { VolumeStatus } from '../../model/status/volume-status.ts';
 import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
+import { servicesBySource } from '../plan/data/users.ts';
 import { isMoveInProgress } from '../plan/moves/moves.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -24,7 +25,7 @@ export function volumesStatusOf({ observed, record, before }: StatusInput): Pick
 
 function statusOf(copy: VolumeCopy, record: ClusterRecord, swarm: SwarmView): VolumeStatus {
   const { source, disk, database, mark, users: recorded } = copy;
-  const mounting = isCurrent(copy) ? swarm.services.filter((service) => userOf(service).sources.includes(source)) : [];
+  const mounting = isCurrent(copy) ? [...new Set(servicesBySource(swarm).get(source))] : [];
   const holders = mounting.filter(({ name }) => recorded.includes(name));
   // The record does not name jobs and global services.
   const globals = mounting.filter((service) => userOf(service).isGlobal && !userOf(service).isJob);

@@ -2,6 +2,7 @@ import { type DataDisk, dataDiskOf } from '../../../model/data/data-disks.ts';
 import { userOf } from '../../../model/data/data-users.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import type { Disk } from '../../../model/data/volumes.ts';
+import { tasksOfService } from '../../../model/swarm/service-tasks.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -18,9 +19,7 @@ export const hostnameOf = ({ member, machine }: Node): string => member?.hostnam
 export function nodeRunning(service: ServiceView, { swarm, nodes }: LiveSituation): Node | null {
   if (nodesRunning(service, swarm).length !== 1) return null;
   const { nodeId } =
-    swarm.tasks.find(
-      ({ serviceId, desired, state }) => serviceId === service.id && desired === 'running' && state === 'running',
-    ) ?? {};
+    tasksOfService(service.id, swarm).find(({ desired, state }) => desired === 'running' && state === 'running') ?? {};
   return (
     nodes.find(({ machine, member }) => machine.engine !== null && member !== null && member.id === nodeId) ?? null
   );

@@ -1,11 +1,12 @@
 import { colocatedUsers, isFreelyPlaced } from '../../../model/data/colocation.ts';
 import type { DataUser } from '../../../model/data/data-users.ts';
 import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
-import { type ObservedStack, STACK_LABEL } from '../../../model/stack.ts';
+import type { ObservedStack } from '../../../model/stack.ts';
 import type { Member } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks } from '../drains/placement.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
+import { servicesOf } from '../stacks/diff/differences.ts';
 import { changeOf, type DataChange } from './change.ts';
 import { chooseNode, type DataGroup, fitsOn, groupOf } from './groups.ts';
 import { locate } from './locate.ts';
@@ -67,7 +68,7 @@ export function stateNodeFor(user: DataUser, change: DataChange): Member | undef
  * Otherwise empty.
  */
 export function stateNodeNotices(observed: ObservedStack, situation: LiveSituation): readonly string[] {
-  const liveServices = situation.swarm.services.filter(({ labels }) => labels[STACK_LABEL] === observed.name);
+  const liveServices = servicesOf(observed.name, situation.swarm);
   if (!observed.desired?.ok || !isColocating(observed, situation)) return [];
   if (new Set(liveServices.flatMap(({ labels }) => pinnedNodeFromLabels(labels) ?? [])).size < 2) return [];
   const change = changeOf({ observed, desired: observed.desired.value, liveServices, situation });

@@ -1,3 +1,4 @@
+import { memoizeByIdentity } from '../../../base/memoize.ts';
 import { type DataUser, declaredUserOf, userOf } from '../../../model/data/data-users.ts';
 import { normalizeSource } from '../../../model/data/volumes.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
@@ -20,12 +21,15 @@ export function oncePerSituation<T>(compute: (situation: LiveSituation) => T): (
   };
 }
 
-export function servicesBySource(swarm: SwarmView): ReadonlyMap<string, readonly ServiceView[]> {
+const indexBySource = memoizeByIdentity((services: SwarmView['services']) => {
   const bySource = new Map<string, readonly ServiceView[]>();
-  for (const service of swarm.services)
+  for (const service of services)
     for (const source of userOf(service).sources) bySource.set(source, [...(bySource.get(source) ?? []), service]);
   return bySource;
-}
+});
+
+export const servicesBySource = ({ services }: SwarmView): ReadonlyMap<string, readonly ServiceView[]> =>
+  indexBySource(services);
 
 export const liveServicesBySource = oncePerSituation(({ swarm }) => servicesBySource(swarm));
 

@@ -8,7 +8,7 @@ import { recheckAfter, SLOW_RECHECK_MS } from '../../situation.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { evaluateDrift } from '../drift/drift.ts';
 import { awaitSecondCrash, evaluateCrashes } from '../health/crashes.ts';
-import { firstHealthProblem, firstJobProblem, mayLackLogin, needsForceUpdate, taskCountsOf } from '../health/health.ts';
+import { firstHealthProblem, firstJobProblem, isServing, mayLackLogin, needsForceUpdate, taskCountsOf } from '../health/health.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
 import { evaluateStoppedUpdates, rollbackReasonsOf, untilTimeout } from '../health/stopped-updates.ts';
 import { firstFailedJob, firstRunningJob } from '../jobs/one-shot.ts';
@@ -96,7 +96,9 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   const healthProblem = firstHealthProblem(longRunning, stackRecord.at, stack) ?? runningJob;
   if (healthProblem !== null) {
     // Docker sends an event when an update ends. Faster polling would only compete with the new tasks for the CPU.
-    const recheckMs = longRunning.some(({ updating }) => updating) ? SLOW_RECHECK_MS : recheckAfter(elapsedMs);
+    const updated = longRunning.filter(({ updating }) => updating);
+    const updateMs = updated.every((service) => isServing(service, stackRecord.at)) ? STACK_RECHECK_MS : SLOW_RECHECK_MS;
+    const recheckMs = updated.length > 0 ? updateMs : recheckAfter(elapsedMs);
     if (!isCleanedUp(stackRecord)) return { ...untilTimeout(healthProblem, elapsedMs, stack), recheckMs };
     if (!longRunning.some(({ deployment }) => deployment?.givenUp))
       return { state: 'Degraded', ...healthProblem, recheckMs };

@@ -97,10 +97,14 @@ export function firstHealthProblem(
 }
 
 /** Docker reports an update as running until the monitor period of its last task has passed. */
-function describeUpdate({ name, deployment }: ServiceView, since: number): string {
+export function isServing({ deployment }: ServiceView, since: number): boolean {
   const { startedAt = null, runsOnlyOldTasks, starting } = deployment ?? {};
-  const isServing = startedAt !== null && startedAt >= since && !runsOnlyOldTasks && !starting;
-  return isServing
+  return startedAt !== null && startedAt >= since && !runsOnlyOldTasks && !starting;
+}
+
+function describeUpdate(service: ServiceView, since: number): string {
+  const { name } = service;
+  return isServing(service, since)
     ? `a new task of ${name} is serving, and Docker is monitoring the update`
     : `${name} is being updated`;
 }
