@@ -378,7 +378,7 @@ describe('stacks', () => {
     );
     await expect(twin).rejects.toThrow('Export with name shop-vpc is already exported by stack shop');
     await client.send(new DeleteStackCommand(app));
-    await expect.poll(() => remove().catch(({ message }) => message)).toMatchObject({});
+    await expect.poll(remove).toMatchObject({ $metadata: { httpStatusCode: 200 } });
   });
 
   it('are updated by a change set, which is valid only for the stack that it was created for', async () => {
