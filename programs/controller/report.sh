@@ -1,4 +1,4 @@
-# Prints this copy's report and status files, each in base64. Changes nothing, and runs as the login user.
+# Prints this copy's report and status files, each in base64, and with gzip if the server has it. Changes nothing, and runs as the login user.
 #
 # FILES         the names of the status files, separated by spaces
 # KNOWN_FILE    one of them whose content the caller has, or empty. It is not printed if it is unchanged
@@ -20,6 +20,8 @@ for file in $FILES; do
   [ -r "$DATA/status/$file" ] || continue
   if [ "$file" = "$KNOWN_FILE" ] && [ "$(sha256sum <"$DATA/status/$file")" = "$KNOWN_DIGEST  -" ]; then
     echo unchanged=yes
+  elif command -v gzip >/dev/null; then
+    echo "$file.gz=$(gzip -c <"$DATA/status/$file" | base64 | tr -d '\n')"
   else
     echo "$file=$(base64 <"$DATA/status/$file" | tr -d '\n')"
   fi

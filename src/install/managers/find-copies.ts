@@ -1,3 +1,4 @@
+import { gunzipSync } from 'node:zlib';
 import { z } from 'zod';
 import type { Clock } from '../../base/clock.ts';
 import { CliError } from '../../base/exit.ts';
@@ -12,7 +13,7 @@ import { parseStatusText } from '../../model/status/parse-status.ts';
 import { decodeFile } from '../../spec-files/delivery/cluster-files.ts';
 import { readFileSet } from './manager-files.ts';
 import { routesIn } from './routes.ts';
-import { runOnServer, type ServerAccess } from './server-scripts.ts';
+import { runOnServer, type ScriptOutput, type ServerAccess } from './server-scripts.ts';
 
 /** A cluster's servers. Those in the manager pool are asked first, or all if none is in that pool. */
 export interface Managers extends ServerAccess {
@@ -57,6 +58,13 @@ const responseSchema = z.object({ value: copyReportSchema });
 const statusTermSchema = z.object({ status: z.object({ controller: z.object({ term: z.number() }) }) });
 const ROLE_ORDER = ['leader', 'observer', 'standby', 'starting', undefined, 'excluded'];
 
+/** The status files in the output of report.sh. gzip shrinks a status to a tenth. */
+function filesIn(value: ScriptOutput['value'], names: readonly string[]): Record<string, string> {
+  const textOf = (name: string): string =>
+    value(`${name}.gz`) ? gunzipSync(Buffer.from(value(`${name}.gz`), 'base64')).toString() : decodeFile(value(name));
+  return Object.fromEntries(names.map((name) => [name, textOf(name)]).filter(([, text]) => text !== ''));
+}
+
 async function readCopy(
   access: ServerAccess,
   machine: string,
@@ -70,7 +78,7 @@ async function readCopy(
   const { value } = await runOnServer(access, machine, 'report', { FILES: names.join(' '), ...known }, options);
   if (value('installed') === '') return null;
   const now = Number(value('now')) * 1_000;
-  const files = Object.fromEntries(names.flatMap((name) => (value(name) ? [[name, decodeFile(value(name))]] : [])));
+  const files = filesIn(value, names);
   if (knownStatus && value('unchanged') === 'yes') files[status] = knownStatus;
   const response = parseJson(responseSchema, decodeFile(value('response')));
   const report = response ? { ...response.value, at: now } : parseJson(reportFileSchema, files[REPORT_FILE] ?? '');
