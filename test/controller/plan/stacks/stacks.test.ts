@@ -274,14 +274,15 @@ describe('a compose stack', () => {
   });
 
   it.each([
-    [{}, 'a new task of shop_web is serving, and Docker is monitoring the update'],
-    [{ runsOnlyOldTasks: true }, 'shop_web is being updated'],
-    [{ startedAt: 0 }, 'shop_web is being updated'],
-  ] as const)('says whether an update with %j is serving', (facts, because) => {
+    [{}, 'a new task of shop_web is serving, and Docker is monitoring the update', 5_000],
+    [{ runsOnlyOldTasks: true }, 'shop_web is being updated', 1_000],
+    [{ startedAt: 0 }, 'shop_web is being updated', 1_000],
+  ] as const)('says whether an update with %j is serving, and polls less if so', (facts, because, recheckMs) => {
     const services = [aStackService('shop_web', { updating: true }, { startedAt: START - 1_000, ...facts })];
     expect(plan({ services, stackRecord: { ...STACK_RECORD, isClean: false } })).toMatchObject({
       state: 'Deploying',
       because,
+      states: [{ recheckMs }],
     });
   });
 

@@ -8,7 +8,14 @@ import { recheckAfter, SLOW_RECHECK_MS } from '../../situation.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { evaluateDrift } from '../drift/drift.ts';
 import { awaitSecondCrash, evaluateCrashes } from '../health/crashes.ts';
-import { firstHealthProblem, firstJobProblem, isServing, mayLackLogin, needsForceUpdate, taskCountsOf } from '../health/health.ts';
+import {
+  firstHealthProblem,
+  firstJobProblem,
+  isServing,
+  mayLackLogin,
+  needsForceUpdate,
+  taskCountsOf,
+} from '../health/health.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
 import { evaluateStoppedUpdates, rollbackReasonsOf, untilTimeout } from '../health/stopped-updates.ts';
 import { firstFailedJob, firstRunningJob } from '../jobs/one-shot.ts';
@@ -95,10 +102,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   const runningJob = isCleanedUp(stackRecord) ? null : firstRunningJob(longRunning, stack);
   const healthProblem = firstHealthProblem(longRunning, stackRecord.at, stack) ?? runningJob;
   if (healthProblem !== null) {
-    // Docker sends an event when an update ends. Faster polling would only compete with the new tasks for the CPU.
-    const updated = longRunning.filter(({ updating }) => updating);
-    const updateMs = updated.every((service) => isServing(service, stackRecord.at)) ? STACK_RECHECK_MS : SLOW_RECHECK_MS;
-    const recheckMs = updated.length > 0 ? updateMs : recheckAfter(elapsedMs);
+    const recheckMs = updateRecheckMs(longRunning, stackRecord.at) ?? recheckAfter(elapsedMs);
     if (!isCleanedUp(stackRecord)) return { ...untilTimeout(healthProblem, elapsedMs, stack), recheckMs };
     if (!longRunning.some(({ deployment }) => deployment?.givenUp))
       return { state: 'Degraded', ...healthProblem, recheckMs };
@@ -225,4 +229,14 @@ function pinToFirstNode(
     ...deployAtOnce(stack, names, `pinning ${names.join(', ')} to the node with the data`, stackRecord),
     isAgain: true,
   };
+}
+
+/**
+ * Docker sends an event when an update ends or pauses. Faster polling would only compete with the new tasks for the CPU,
+ * and finds nothing while Docker only monitors them. Null if no service is being updated.
+ */
+function updateRecheckMs(services: readonly ServiceView[], since: number): number | null {
+  const updated = services.filter(({ updating }) => updating);
+  if (updated.length === 0) return null;
+  return updated.every((service) => isServing(service, since)) ? STACK_RECHECK_MS : SLOW_RECHECK_MS;
 }

@@ -96,12 +96,13 @@ export function firstHealthProblem(
   return null;
 }
 
-/** Docker reports an update as running until the monitor period of its last task has passed. */
+/** Whether a task that has started since this time is serving, and no other is starting. */
 export function isServing({ deployment }: ServiceView, since: number): boolean {
   const { startedAt = null, runsOnlyOldTasks, starting } = deployment ?? {};
   return startedAt !== null && startedAt >= since && !runsOnlyOldTasks && !starting;
 }
 
+/** Docker reports an update as running until the monitor period of its last task has passed. */
 function describeUpdate(service: ServiceView, since: number): string {
   const { name } = service;
   return isServing(service, since)
