@@ -4,7 +4,7 @@ import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
 import { RequestTimeoutError } from '../../../src/base/limit.ts';
@@ -66,6 +66,12 @@ describe('createEngine', () => {
     rmSync(dir, { recursive: true });
   });
   const get = (path: string, limitMs = 5_000) => engine.call({ method: 'GET', path, limitMs }, signal);
+
+  it('ignores the protocol of DOCKER_HOST', async () => {
+    vi.stubEnv('DOCKER_HOST', 'ssh://root@server.invalid');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect(await get('/info')).toEqual({ fine: true });
+  });
 
   it('does not serialize a connection for a disabled debug log', async () => {
     for (const path of ['/info', '/nodes']) await get(path);
