@@ -33,6 +33,8 @@ const copyIn = (volume: LabelledVolume): RecordCopy => ({
 });
 
 function versionOf({ revision, text }: RecordCopy): RecordVersion {
+  // Few records have this field, and every comparison would parse both.
+  if (!text.includes('"recoveries"')) return { revision };
   try {
     return { revision, recoveries: Number(JSON.parse(text).recoveries) || 0 };
   } catch {

@@ -6,6 +6,7 @@ import type { DeclaredStack, ObservedStack } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
+import { servicesOf } from '../stacks/diff/differences.ts';
 import { withFacts } from './copy-facts.ts';
 import { currentCopies, hasVanished } from './current-copies.ts';
 import { futureUsers, hasLocally, liveServicesBySource, nodeNamed } from './users.ts';
@@ -73,11 +74,10 @@ export function changeOf(deployment: StackDeployment): DataChange {
   const { observed, desired, liveServices, situation } = deployment;
   const declared = desired.services.map((service) => declaredUserOf(observed.name, service));
   const isUntouched = (service: ServiceView): boolean =>
-    userOf(service).stack === observed.name &&
     ![...liveServices, ...declared].some(({ name }) => name === service.name);
   const future = [
     ...declared,
-    ...situation.swarm.services.filter(isUntouched).map(userOf),
+    ...servicesOf(observed.name, situation.swarm).filter(isUntouched).map(userOf),
     ...futureUsers(situation).filter(({ stack }) => stack !== observed.name),
   ];
   const vanished = currentCopies(situation).filter((copy) => hasVanished(copy, situation));
