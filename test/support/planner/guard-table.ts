@@ -21,6 +21,30 @@ const guard = (rule: string, guarded: string, file: string, test: string): Guard
 });
 
 export const GUARDS: readonly Guard[] = [
+  guard(
+    'F1',
+    'a push replaces only files that its directory has seen',
+    'safety/delivery.test.ts',
+    'refuses to replace a file that a colleague has pushed',
+  ),
+  guard(
+    'F1',
+    'a release contains the running one',
+    'safety/deploy.test.ts',
+    'skep deploy replaces no secret, release or rollback of production',
+  ),
+  guard(
+    'F2',
+    'the listing is still current',
+    'safety/delivery.test.ts',
+    'withholds a new rendering while the files are being replaced',
+  ),
+  guard(
+    'F2',
+    'the spec of those files is in effect',
+    'safety/delivery.test.ts',
+    'withholds the files of a spec that is invalid',
+  ),
   guard('S1', 'the table of n and reachable', 'model/quorum.test.ts', 'allows exactly the changes in the table'),
   guard(
     'S1',

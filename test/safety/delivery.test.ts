@@ -1,0 +1,94 @@
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { systemClock } from '../../src/base/clock.ts';
+import { ok } from '../../src/base/result.ts';
+import { withOneVersion } from '../../src/controller/stacks/one-version.ts';
+import type { Declared } from '../../src/model/declared.ts';
+import { type FileSet, filesOf } from '../../src/model/installed/file-set.ts';
+import type { DeclaredStack, ObservedStack } from '../../src/model/stack.ts';
+import { decodeFile } from '../../src/spec-files/delivery/cluster-files.ts';
+import { objectDestination } from '../../src/spec-files/delivery/destination.ts';
+import { UnseenPush } from '../../src/spec-files/delivery/overwrite-check.ts';
+import { pushFiles } from '../../src/spec-files/delivery/push.ts';
+import { findClusterSpec } from '../../src/spec-files/find-spec.ts';
+import { put, specText, temporaryDirectory } from '../controller/loop/support/specs.ts';
+import { aDesired } from '../support/planner/builders.ts';
+
+describe('a push from a stale clone', () => {
+  const env = { PATH: process.env.PATH, GIT_CONFIG_GLOBAL: '/dev/null' };
+  const caller = { env, clock: systemClock, signal: new AbortController().signal };
+  const composeOf = (tag: number): string => `services: {web: {image: "web:${tag}"}}\n`;
+
+  it('refuses to replace a file that a colleague has pushed, until it has pulled that', async () => {
+    const home = temporaryDirectory();
+    const git = (directory: string, ...args: string[]) =>
+      execFileSync('git', ['-c', 'user.name=Ada', '-c', 'user.email=ada@shop.test', ...args], {
+        cwd: join(home, directory),
+        env,
+        stdio: 'pipe',
+      });
+    let set: FileSet = { sequence: 1, git: null, pushed: null };
+    async function putSet(next: FileSet): Promise<boolean> {
+      set = next;
+      return true;
+    }
+    const store = { name: 'm1', get: async () => ({ set, etag: '' }), put: putSet };
+    async function push(by: string) {
+      const paths = { specs: join(home, by), status: join(home, `${by}-status`), state: join(home, `${by}-state`) };
+      const request = {
+        cluster: 'demo',
+        located: await findClusterSpec('demo', paths),
+        settings: {},
+        force: false,
+        by,
+      };
+      return pushFiles(objectDestination(store, systemClock), request, paths, caller);
+    }
+    const deployed = () => decodeFile(filesOf(set)['project/stacks/shop.yaml']);
+
+    await put(
+      join(home, 'ana/demo.yaml'),
+      `${specText('demo', 0)}  stacks: [{name: shop, compose: [stacks/shop.yaml]}]\n`,
+    );
+    await put(join(home, 'ana/stacks/shop.yaml'), composeOf(1));
+    git('ana', 'init', '--quiet', '--initial-branch=main');
+    git('ana', 'add', '.');
+    git('ana', 'commit', '--message=first');
+    git('.', 'clone', 'ana', 'ben');
+    await put(join(home, 'ana/stacks/shop.yaml'), composeOf(2));
+    git('ana', 'commit', '--all', '--message=second');
+    await push('ana');
+
+    await expect(push('ben')).rejects.toThrow(UnseenPush);
+    expect(deployed()).toBe(composeOf(2));
+
+    git('ben', 'pull');
+    await put(join(home, 'ben/stacks/shop.yaml'), composeOf(3));
+    await push('ben');
+    expect(deployed()).toBe(composeOf(3));
+  });
+});
+
+describe('a deployment', () => {
+  const desired = aDesired();
+  const rendered = { hash: 'new', services: [] } as unknown as DeclaredStack;
+  const stack = { name: 'shop', desired: ok(rendered) } as ObservedStack;
+
+  async function renderingWith(declared: Declared, isCurrent: boolean) {
+    const versions = { declared, desired, record: null, previousStatus: null, isListingCurrent: async () => isCurrent };
+    return (await withOneVersion([stack], versions))[0]?.desired;
+  }
+
+  it('uses a new rendering that belongs to the listed spec', async () => {
+    expect(await renderingWith({ kind: 'document', desired }, true)).toEqual(ok(rendered));
+  });
+
+  it('withholds a new rendering while the files are being replaced', async () => {
+    expect(await renderingWith({ kind: 'document', desired }, false)).toMatchObject({ ok: false, isWithheld: true });
+  });
+
+  it('withholds the files of a spec that is invalid', async () => {
+    expect(await renderingWith({ kind: 'broken', errors: [] }, true)).toMatchObject({ ok: false, isWithheld: true });
+  });
+});
