@@ -14,7 +14,7 @@ import {
 } from '../web/support/situations.ts';
 import { TOKENS } from '../web/support/web-harness.ts';
 
-/** A directory for pictures of the pages. `withdrawn-release-1366.png` is docs/guides/web.png. */
+/** A directory for pictures of the pages. `withdrawn-release-top.png` is docs/guides/web.png. */
 const PICTURES = process.env.SKEP_TEST_PICTURES;
 
 it.each([
@@ -72,6 +72,14 @@ it.each([
   for (const width of [1_366, 390]) {
     await page.setViewportSize({ width, height: 900 });
     if (PICTURES) await page.screenshot({ path: join(PICTURES, `${name}-${width}.png`) });
+    if (PICTURES && width === 1_366) {
+      const { y = 0, height = 0 } = (await page.locator('.summary').boundingBox()) ?? {};
+      await page.screenshot({
+        path: join(PICTURES, `${name}-top.png`),
+        fullPage: true,
+        clip: { x: 0, y: 0, width, height: y + height + 14 },
+      });
+    }
     if (first) expect((await steps.boundingBox())?.y).toBeLessThan(800);
     if (buttons.length > 0)
       expect((await page.locator('main > :not(.title) a.button:visible').first().boundingBox())?.y).toBeLessThan(800);

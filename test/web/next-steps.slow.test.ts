@@ -61,7 +61,7 @@ describe('a withdrawn release', () => {
   it('shows its own commit and changes, and its log lines only with an act token', async () => {
     const { cluster, web, commit } = await aWithdrawnRelease();
     const [card = ''] = /id="release-shop".*?<\/section>/s.exec(await web.text('/', ADA)) ?? [];
-    for (const part of [commit, 'Preload the catalog', 'web:1 → fails', 'Risk of a rollback: job shop_migrate'])
+    for (const part of [commit, 'Preload the catalog', 'web:1.4 → 1.5', 'Risk of a rollback: job shop_migrate'])
       expect(textOf(card)).toContain(part);
     expect(eventsOf(cluster.sim, 'SKP211').at(-1)).toMatch(new RegExp(`${commit}.*Preload the catalog.*Ada`));
     expect(eventsOf(cluster.sim, 'SKP211').at(-1)).not.toMatch(/Ada.*Ada/);
@@ -87,6 +87,19 @@ describe('a withdrawn release', () => {
     expect(sizeOf(stacks) - sizeOf(stacks.map(({ cause, details, nextSteps, ...rest }) => rest))).toBeLessThan(10_000);
   });
 
+  it.each(['/', '/clusters/demo/stacks/shop'])(
+    'is not labeled as rolled back on %s, which gives its cause once',
+    async (path) => {
+      const { cluster, web } = await aWithdrawnRelease();
+      const page = await web.text(path, ADA);
+      const text = textOf(page.replace(/id="activity".*/s, ''));
+      expect(cluster.stack()?.state).toBe('RolledBack');
+      expect(text).toMatch(/Release failed shop|shop . Release failed/);
+      expect(text).not.toContain('Rolled back');
+      expect(text.match(/skep withdrew the new version/g)).toHaveLength(1);
+    },
+  );
+
   it('is retried alone, and rolled back once the risks are accepted', async () => {
     const { cluster, web } = await aWithdrawnRelease();
     await press(web, cluster.sim, 'Retry');
@@ -95,7 +108,7 @@ describe('a withdrawn release', () => {
     expect(await press(web, cluster.sim, 'Roll back shop', { accepted: '' })).toBe(400);
     await press(web, cluster.sim, 'Roll back shop');
     await cluster.reconcileFor(40_000);
-    expect(await cluster.images()).toEqual(['migrate:2', 'web:1', 'worker:1']);
+    expect(await cluster.images()).toEqual(['migrate:1.5', 'web:1.4', 'worker:1.4']);
     expect(eventsOf(cluster.sim, 'SKP306')).toEqual(['retry of stack/shop by ada', 'rollback of stack/shop by ada']);
   });
 });

@@ -142,7 +142,7 @@ export const ClusterPage = (props: ClusterProps) => {
           <Advice groups={adviceOf(status)} />
           <div class="columns" id="columns">
             <div>
-              <Stacks file={file} now={now} />
+              <Stacks file={file} explained={failedReleases} now={now} />
               <TaskCharts samples={status.taskHistory?.samples ?? []} now={now} observedUntil={observedUntil} />
               {services}
               <Sites cluster={name} status={status} />
@@ -153,7 +153,12 @@ export const ClusterPage = (props: ClusterProps) => {
               <Jobs file={file} now={now} />
             </div>
             <div>
-              <Deployments stacks={status.stacks} deployments={status.deployments ?? []} now={now} />
+              <Deployments
+                stacks={status.stacks}
+                deployments={status.deployments ?? []}
+                explained={failedReleases}
+                now={now}
+              />
               {status.endpoints.length > 0 && (
                 <Panel id="endpoints" title="Endpoints">
                   <EndpointList endpoints={status.endpoints} status={status} />

@@ -8,6 +8,7 @@ import { formatDuration } from '../backup-charts.tsx';
 import { actionPath, capitalizeSentence } from '../hold-card.tsx';
 import { Panel, type StateProps, toWords } from '../table.tsx';
 import { Relative, Timed } from '../time.tsx';
+import type { FailedRelease } from './findings.ts';
 
 const DEPLOYMENT_STYLE: Readonly<Record<ReportedDeployment['result'], Omit<StateProps, 'label'>>> = {
   Deploying: { sign: '◐', tone: 'busy' },
@@ -60,31 +61,36 @@ interface DeploymentsProps {
   /** Newest first. */
   readonly deployments: readonly ReportedDeployment[];
   readonly stacks: ClusterStatus['stacks'];
+  /** The releases that have a card on this page, which gives their cause. */
+  readonly explained: readonly FailedRelease[];
   readonly now: number;
 }
 
-export const Deployments = ({ deployments, stacks, now }: DeploymentsProps) => {
+export const Deployments = ({ deployments, ...shared }: DeploymentsProps) => {
   if (deployments.length === 0) return null;
   const older = deployments.slice(MAX_OPEN_DEPLOYMENTS);
   return (
     <Panel id="deployments" title="Deployments">
-      <Timeline stacks={stacks} deployments={deployments.slice(0, MAX_OPEN_DEPLOYMENTS)} now={now} />
+      <Timeline deployments={deployments.slice(0, MAX_OPEN_DEPLOYMENTS)} {...shared} />
       {older.length > 0 && (
         <details class="more">
           <summary>{older.length} older</summary>
-          <Timeline stacks={stacks} deployments={older} now={now} />
+          <Timeline deployments={older} {...shared} />
         </details>
       )}
     </Panel>
   );
 };
 
-const Timeline = ({ deployments, stacks, now }: DeploymentsProps) => (
+const Timeline = ({ deployments, stacks, explained, now }: DeploymentsProps) => (
   <ol class="timeline">
     {deployments.map((deployment) => {
       const { stack, startedAt, endedAt, result, summary, message, cause = message, isHeld } = deployment;
       const { commit, author, subject, isDirty, releasedBy } = deployment;
       const { sign, tone, label } = shownResultOf(deployment, stacks);
+      const isExplained = explained.some(
+        (card) => card.stack.name === stack && card.deployment.startedAt === startedAt,
+      );
       const duration = formatDuration((endedAt ? Date.parse(endedAt) : now) - Date.parse(startedAt));
       return (
         <li>
@@ -107,7 +113,7 @@ const Timeline = ({ deployments, stacks, now }: DeploymentsProps) => (
             <p class="quiet clamped" title={summary}>
               <Timed text={capitalizeSentence(withShortImages(summary))} />
             </p>
-            {cause && (
+            {cause && !isExplained && (
               <p class="quiet clamped" title={cause}>
                 <Timed text={capitalizeSentence(cause)} />
               </p>

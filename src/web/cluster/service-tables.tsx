@@ -3,6 +3,7 @@ import { type ImageLabels, withImageLabels } from '../../model/image-names.ts';
 import { withoutRegistry } from '../../model/image-reference.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
+import { withdrawnServicesOf } from '../../model/status/withdrawn-services.ts';
 import { canRollBack } from '../../report/releases.ts';
 import { isSameImage, type ServiceRow, serviceCellsOf } from '../../report/services.ts';
 import { type ShownStack, shownStacksOf } from '../../report/stacks.ts';
@@ -12,6 +13,7 @@ import { matchFilter } from '../search.ts';
 import { Panel, ServiceLink, State, type StateProps, stackPath, Table } from '../table.tsx';
 import { Relative, Time, Timed } from '../time.tsx';
 import { RollbackLink } from './deployments.tsx';
+import type { FailedRelease } from './findings.ts';
 
 /** A longer list would push the nodes and backups out of reach. Unhealthy services are always listed. */
 const MAX_LISTED_SERVICES = 20;
@@ -121,13 +123,21 @@ function matchesFilter({ name, stack, health, image }: ServiceRow, { nodes }: Cl
   return hits !== null;
 }
 
-export const stackStateOf = ({ sign, tone, state }: ShownStack): StateProps => ({
-  sign,
-  tone,
-  label: sign === '?' ? 'Unknown' : state,
-});
+/** A withdrawal has the state `RolledBack` too, but its other services can still be rolled back. */
+export function stackStateOf(stack: ShownStack): StateProps {
+  const { sign, tone, state } = stack;
+  const isWithdrawn = state === 'RolledBack' && withdrawnServicesOf(stack).length > 0;
+  return { sign, tone, label: sign === '?' ? 'Unknown' : isWithdrawn ? 'ReleaseFailed' : state };
+}
 
-export const Stacks = ({ file: { metadata, status }, now }: { readonly file: StatusFile; readonly now: number }) => {
+interface StacksProps {
+  readonly file: StatusFile;
+  /** The releases that have a card on this page, which gives their cause. */
+  readonly explained: readonly FailedRelease[];
+  readonly now: number;
+}
+
+export const Stacks = ({ file: { metadata, status }, explained, now }: StacksProps) => {
   const stacks = shownStacksOf(status).map((stack) => ({ ...stack, shown: stackStateOf(stack) }));
   if (stacks.length === 0) return null;
   return (
@@ -157,8 +167,11 @@ export const Stacks = ({ file: { metadata, status }, now }: { readonly file: Sta
             cell: (stack) => <RollbackLink cluster={metadata.name} stack={stack} />,
           },
         ]}
-        noteOf={({ state, because, cause = because, details }) =>
-          state !== 'Healthy' && <Timed text={capitalizeSentence(sentenceOf({ cause, details }))} />
+        noteOf={({ name, state, because, cause = because, details }) =>
+          state !== 'Healthy' &&
+          !explained.some(({ stack }) => stack.name === name) && (
+            <Timed text={capitalizeSentence(sentenceOf({ cause, details }))} />
+          )
         }
       />
     </Panel>

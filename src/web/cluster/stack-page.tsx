@@ -34,7 +34,8 @@ export const StackPage = ({ file: { status, ...rest }, stack, viewer, alive }: S
   const own = { ...rest, status: narrowToStack(status, name) };
   const allRows = serviceRowsOf(status);
   const problems = problemItemsOf(status, allRows, name);
-  const failed = failedReleasesOf(status).find((release) => release.stack.name === name);
+  const releases = failedReleasesOf(status).filter((release) => release.stack.name === name);
+  const [failed] = releases;
   // A pause stops the releases of every stack.
   const holds = shownHoldsOf(own.status).filter(({ reason }) => reason === 'StackHeld' || reason === 'Paused');
   const state = stackStateOf(stack);
@@ -69,7 +70,7 @@ export const StackPage = ({ file: { status, ...rest }, stack, viewer, alive }: S
           <Timed text={capitalizeSentence(sentenceOf({ cause, details }))} />
         </p>
       )}
-      <ProblemsAndReleases releases={failed ? [failed] : []} {...{ cluster, status, problems, mayAct, now }} />
+      <ProblemsAndReleases {...{ releases, cluster, status, problems, mayAct, now }} />
       {holds.map((hold) => (
         <HoldCard name={cluster} hold={hold} viewer={viewer} />
       ))}
@@ -83,7 +84,12 @@ export const StackPage = ({ file: { status, ...rest }, stack, viewer, alive }: S
           <Jobs file={own} now={now} />
         </div>
         <div>
-          <Deployments stacks={status.stacks} deployments={own.status.deployments ?? []} now={now} />
+          <Deployments
+            stacks={status.stacks}
+            deployments={own.status.deployments ?? []}
+            explained={releases}
+            now={now}
+          />
         </div>
       </div>
     </Frame>

@@ -75,15 +75,15 @@ export async function aLostDatabaseNode() {
 export async function aWithdrawnRelease() {
   const cluster = await aReleaseCluster({ format: 'Compose', edition: 2, onFailure: 'Rollback' });
   const healthcheck = { test: ['CMD', 'true'], interval: '1s' };
-  const services = (web: string, others: string) => ({
-    migrate: migration(others),
-    web: { image: `web:${web}`, ports: ['80:8080'], healthcheck, depends_on: ['migrate'] },
-    worker: { image: `worker:${others}`, depends_on: ['migrate'] },
+  const services = (tag: string, labels = {}) => ({
+    migrate: migration(tag),
+    web: { image: `web:${tag}`, ports: ['80:8080'], healthcheck, depends_on: ['migrate'], deploy: { labels } },
+    worker: { image: `worker:${tag}`, depends_on: ['migrate'] },
   });
   commitAs(cluster.sim, 'Add the shop');
-  await cluster.deploy(services('1', '1'), 60_000);
+  await cluster.deploy(services('1.4'), 60_000);
   const commit = commitAs(cluster.sim, 'Preload the catalog');
-  await cluster.deploy(services('fails', '2'), 50_000);
+  await cluster.deploy(services('1.5', { 'skep.simulated': 'fails' }), 50_000);
   return { cluster, commit, web: await webOf(cluster.sim) };
 }
 
