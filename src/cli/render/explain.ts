@@ -138,7 +138,8 @@ function nextStepLines({ status }: StatusFile): string[] {
   const laterCount = visibleSteps(status.plan?.road).length - steps.length;
   if (steps.length > 0 && laterCount > 0) steps.push(`then ${laterCount} more (${SKEP.plan()} shows all)`);
   const { estimate } = status.plan ?? {};
-  return estimate ? [...steps, ...describeEstimate({ estimate, isCut: estimate.isCut })] : steps;
+  const finalMargin = status.plan?.road.at(-1)?.marginAfter;
+  return estimate ? [...steps, ...describeEstimate({ estimate, isCut: estimate.isCut }, finalMargin)] : steps;
 }
 
 function remediationLines({ metadata: { name }, status }: StatusFile, { alive }: ExplainFacts): string[] {

@@ -32,8 +32,12 @@ export function describeBatch(batch: readonly ForecastStep[]): string {
 /**
  * The total duration of a forecast, and how much of it has no manager fault tolerance. Empty if the total is below
  * `MIN_SHOWN_MS`.
+ * @param finalMargin the manager fault tolerance after the last step
  */
-export function describeEstimate({ estimate, isCut }: Pick<Forecast, 'estimate' | 'isCut'>): readonly string[] {
+export function describeEstimate(
+  { estimate, isCut }: Pick<Forecast, 'estimate' | 'isCut'>,
+  finalMargin: number | null | undefined,
+): readonly string[] {
   const { totalMs, withoutToleranceMs, basis } = estimate;
   if (totalMs < MIN_SHOWN_MS) return [];
   const basisText =
@@ -42,11 +46,15 @@ export function describeEstimate({ estimate, isCut }: Pick<Forecast, 'estimate' 
       : 'estimated from defaults: no earlier steps are known';
   const total = `${isCut ? 'more than' : 'about'} ${formatEstimate(totalMs)} in total, ${basisText}`;
   if (withoutToleranceMs === 0) return [total];
+  if (finalMargin === 0 && !isCut)
+    return [total, 'the cluster ends without fault tolerance: if a manager fails, quorum is lost'];
   return [
     total,
     `${formatEstimate(withoutToleranceMs)} of that without fault tolerance: if a manager fails then, quorum is lost`,
   ];
 }
+
+export const finalMarginOf = ({ batches }: Pick<Forecast, 'batches'>) => batches.at(-1)?.[0]?.impact.marginAfter;
 
 /** The nodes that a forecast leaves outdated when it stops at a wait. Null if there are none. */
 export const describeRemaining = ({ remainingNodes }: ForecastStop): string | null =>

@@ -9,7 +9,14 @@ import { printable } from '../../report/printable.ts';
 import { visibleForecast } from '../../report/shown-forecast.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { plural } from '../../report/words.ts';
-import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-impact.ts';
+import {
+  describeBatch,
+  describeEstimate,
+  describeLength,
+  describeRemaining,
+  deviationsOf,
+  finalMarginOf,
+} from './forecast-impact.ts';
 import { foldSteps, truncateLines } from './plan-text.ts';
 import { describeOutcome, describePartialOutcome, isAsDeclared, NO_CHANGES } from './summary.ts';
 
@@ -95,7 +102,7 @@ function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
         '</details>',
       );
     else lines.push('', `Forecast: ${size}`);
-    for (const text of describeEstimate(forecast)) lines.push('', `* ${text}`);
+    for (const text of describeEstimate(forecast, finalMarginOf(forecast))) lines.push('', `* ${text}`);
   }
   if (forecast.stop) lines.push('', ...stopMarkdown(forecast.stop));
   for (const hold of forecast.holds) {

@@ -10,7 +10,14 @@ import { printable } from '../../report/printable.ts';
 import { visibleForecast } from '../../report/shown-forecast.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { columnsOf, wrap, wrapAround } from '../../report/wrap.ts';
-import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-impact.ts';
+import {
+  describeBatch,
+  describeEstimate,
+  describeLength,
+  describeRemaining,
+  deviationsOf,
+  finalMarginOf,
+} from './forecast-impact.ts';
 import { describeOutcome, describePartialOutcome, isAsDeclared, NO_CHANGES } from './summary.ts';
 
 const SIGN_TONE: Record<Difference['sign'], Tone> = { '+': 'good', '-': 'bad', '~': 'warn', '!': 'bad' };
@@ -51,7 +58,7 @@ function clusterText(plan: Planned, width: number, paint: Paint): string[] {
   if (forecast.batches.length > 0) {
     lines.push('', `  Forecast, ${describeLength(forecast)}:`);
     for (const [i, batch] of forecast.batches.entries()) lines.push(...batchText(batch, i + 1, fold));
-    for (const text of describeEstimate(forecast)) lines.push(...fold('  ', text));
+    for (const text of describeEstimate(forecast, finalMarginOf(forecast))) lines.push(...fold('  ', text));
   }
   if (forecast.stop) lines.push('', ...stopText(forecast.stop, fold));
   if (forecast.holds.length > 0) lines.push('', '  Held:', ...forecast.holds.flatMap((hold) => holdText(hold, fold)));

@@ -109,6 +109,13 @@ describe('the impact of a step', () => {
     expect(lines).toContain('  1m4s of that without fault tolerance: if a manager fails then, quorum is lost');
   });
 
+  it('says that the cluster ends without fault tolerance, instead of a time', () => {
+    const demote: ForecastStep = { ...promote, kind: 'demote', impact: { ...NOTE, marginAfter: 0 } };
+    const lines = text(planned([[demote]], { withoutToleranceMs: 1_000 })).join('\n');
+    expect(lines).toContain('the cluster ends without fault tolerance');
+    expect(lines).not.toContain('1s of that');
+  });
+
   it('is marked as a lower bound when the forecast is truncated, and as an estimate without history', () => {
     const lines = text(planned([[promote]], { basis: 'defaults' }, true));
     expect(lines).toContain('  Forecast, 1 batch and more:');
