@@ -1,6 +1,5 @@
 import { resolve } from 'node:path';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
-import { SKEP } from '../../model/commands.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { type WaitFlags, withWaitOptions } from '../backup/wait-flags.ts';
 import { type AddCommand, print } from '../command.ts';
@@ -57,10 +56,12 @@ export const addBackup: AddCommand = ({ register, context, action }) => {
       }
       if (flags.timeout !== undefined || !flags.wait) throw badInput('--timeout and --no-wait require a service');
       const { keyFile } = flags;
-      if (keyFile === undefined)
+      if (keyFile === undefined) {
+        const { describeServiceChoice } = await import('../backup/save-service.ts');
         throw badInput(
-          `name a service to back up its data, or pass --key-file <file> to back up the state of the swarm. To set up backups of services: ${SKEP.firstBackup(name, 'REPOSITORY')}`,
+          `name a service to back up its data, or pass --key-file <file> to back up the state of the swarm. ${await describeServiceChoice(name, pathsOf(flags, context))}`,
         );
+      }
       const [{ withCluster }, { chooseManager, assertCanStop }, { readKey }, { takeBackup }, { isoTime }] =
         await Promise.all([
           import('../intents/with-cluster.ts'),

@@ -120,4 +120,16 @@ describe('skep backup', () => {
     expect(await workspace.run('backup', 'demo', ...args)).toBe(2);
     expect(workspace.output()).toContain(why);
   });
+
+  it('without a service lists the command for each service, dumps first, or else how to set up backups', async () => {
+    const files = aBackup('shop_app', { way: 'files' });
+    const workspace = await createBackupCli({ backups: [files, aBackup('shop_db')] });
+    expect(await workspace.run('backup', 'demo')).toBe(2);
+    expect(workspace.output().match(/skep backup .*/g)).toEqual(
+      ['shop_db', 'shop_app'].map((name) => SKEP.backUp('demo', name)),
+    );
+    const without = await createBackupCli({ backups: undefined });
+    await without.run('backup', 'demo');
+    expect(without.output()).toContain(SKEP.firstBackup('demo', 'REPOSITORY'));
+  });
 });
