@@ -12,6 +12,12 @@ export interface IgnoreEdit {
   readonly lines: readonly string[];
 }
 
+/** The copies of projects and the backup credentials remain when a spec is deleted for a rebuild. */
+const OWN_ENTRIES = {
+  specs: /^(\.|_lease)|\.json$|^stacks$|(^|-)backup\.env$/,
+  status: /^(\.|_lease)|\.json$/,
+};
+
 const textOf = (path: string): Promise<string> =>
   readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return '';
@@ -26,14 +32,6 @@ export async function planIgnoreEdits(project: string, paths: Paths): Promise<re
   const inside = (['specs', 'status', 'state'] as const).filter(
     (kind) => paths[kind] !== project && isWithin(project, paths[kind]),
   );
-  const hasSpecs = allLocatedSpecs(await readSpecDirectory(paths.specs)).length > 0;
-  for (const kind of inside.filter((each) => each === 'status' || (each === 'specs' && !hasSpecs))) {
-    const foreign = (await readdir(paths[kind]).catch(() => [])).find((name) => !/^(\.|_lease)|\.json$/.test(name));
-    if (foreign !== undefined)
-      throw badInput(
-        `${relative(project, join(paths[kind], foreign))} is not one of skep's files, but skep needs that directory for itself. Set SKEP_${kind.toUpperCase()} to another directory, for this and all later commands. Nothing was changed.`,
-      );
-  }
   const nameOf = (kind: (typeof inside)[number]): string =>
     relative(project, paths[kind])
       .split(sep)
@@ -48,7 +46,17 @@ export async function planIgnoreEdits(project: string, paths: Paths): Promise<re
     const present = (await textOf(path)).split('\n').map(bare);
     return { path, lines: [...new Set(wanted)].filter((line) => !present.includes(bare(line))) };
   });
-  return (await Promise.all(edits)).filter(({ lines }) => lines.length > 0);
+  const needed = (await Promise.all(edits)).filter(({ lines }) => lines.length > 0);
+  // After an earlier run, the specs directory may have any file that a deleted spec has named.
+  const isOwnSpecs = needed.length === 0 || allLocatedSpecs(await readSpecDirectory(paths.specs)).length > 0;
+  for (const kind of inside.flatMap((each) => (each === 'status' || (each === 'specs' && !isOwnSpecs) ? each : []))) {
+    const foreign = (await readdir(paths[kind]).catch(() => [])).find((name) => !OWN_ENTRIES[kind].test(name));
+    if (foreign !== undefined)
+      throw badInput(
+        `${relative(project, join(paths[kind], foreign))} is not one of skep's files, but skep needs that directory for itself. Set SKEP_${kind.toUpperCase()} to another directory, for this and all later commands. Nothing was changed.`,
+      );
+  }
+  return needed;
 }
 
 export async function applyIgnoreEdit({ path, lines }: IgnoreEdit): Promise<void> {

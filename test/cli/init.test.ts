@@ -491,6 +491,22 @@ describe("the project's ignore files", () => {
     expect(await site.read('.dockerignore')).toBe('/clusters\n/status\n/.skep\n');
   });
 
+  it.each([
+    ['clusters/stacks/shop/compose.yaml', false, true],
+    ['clusters/prod-backup.env', false, true],
+    ['clusters/shop.pem', true, true],
+    ['clusters/shop.pem', false, false],
+  ])('accept %s without a spec, after an earlier run (%s): %s', async (file, hasRun, isAccepted) => {
+    const site = await aSite({ s1: at(1) }, ['no']);
+    await put(site.dir, file, '');
+    for (const name of hasRun ? ['.gitignore', '.dockerignore'] : [])
+      await put(site.dir, name, 'clusters\nstatus\n.skep\n');
+    expect([await site.init('s1'), site.stdout.text().includes('create a swarm')]).toEqual([
+      isAccepted ? 1 : 2,
+      isAccepted,
+    ]);
+  });
+
   it("never hide the project's own directory of that name", async () => {
     const site = await aSite({ s1: at(1) }, ['yes']);
     await put(site.dir, 'status/views.py', '');
