@@ -121,6 +121,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
       );
     },
     resolveHost: async (...args) => (await import('./base/resolve-host.ts')).resolveHost(...args),
+    servesHost: async (...args) => (await import('./base/serves-host.ts')).servesHost(...args),
     logOut: async () => (await logins)?.logOut(),
     async runController(options, signal, onPage) {
       outputIsResult = false;

@@ -1,5 +1,6 @@
 import type { Random } from '../base/random.ts';
 import type { ResolveHost } from '../base/resolve-host.ts';
+import type { ServesHost } from '../base/serves-host.ts';
 import type { DiskAccess } from '../controller/store/disk.ts';
 import type { OpenRegionOptions, RegionClient } from '../local-aws/client/region.ts';
 import type { ProviderKind } from '../model/ids.ts';
@@ -34,6 +35,7 @@ export interface CliContext extends DoctorDeps {
   servers(document: ClusterDocument): Promise<Servers>;
   /** If omitted, no name is looked up. */
   readonly resolveHost?: ResolveHost;
+  readonly servesHost: ServesHost;
   /** Closes the command's SSH connections, so that its next step logs in again, as a new group membership requires. */
   logOut?(): Promise<void>;
   /** Set by `skep deploy` if its status directory follows a remote controller. */

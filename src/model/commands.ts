@@ -101,7 +101,7 @@ export const SKEP = {
   /** @param ports as `skep forward` takes them: `5432`, or `15432:5432` */
   forward: (cluster: string, task: string, ports: string) => `skep forward ${cluster} ${task} ${ports}`,
   /** @param server an SSH destination */
-  init: (server: string) => `skep init ${server}`,
+  init: (server: string, cluster?: string) => line(`skep init ${server}`, option('--name', cluster)),
   replaceServer: (server: string, lost: string, cluster?: string) =>
     line(`skep init ${server} --replace ${lost}`, option('--name', cluster)),
   install: (cluster: string, git?: { readonly url: string; readonly branch: string }) =>

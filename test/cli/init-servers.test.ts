@@ -55,6 +55,49 @@ describe('skep init --replace', () => {
     expect([await ended, site.output()]).toEqual([code, expect.stringContaining(text)]);
   });
 
+  it.each([
+    ['down', 0, 'has replaced s1'],
+    ['ready', 1, 'lists s1 as up'],
+    ['unknown', 1, 'again in a minute'],
+  ])('waits until a new Raft leader has heard of the server, which is then %s', async (state, code, text) => {
+    const site = await afterLoss();
+    setFirstMember(site, { state: 'unknown' });
+    const ended = site.type(REPLACE, 'yes');
+    await expect.poll(site.clock.sleepers).toBe(1);
+    setFirstMember(site, { state });
+    await site.clock.step(80_000);
+    expect([await ended, site.output()]).toEqual([code, expect.stringContaining(text)]);
+  });
+
+  it('says before its wait and in its last line that services are down, and prints no command that discards data', async () => {
+    const site = await afterLoss();
+    const at = isoTime(NOW);
+    const volume = { node: 's1', contents: 'files', lastBackupAt: at, state: 'Unreachable' } as const;
+    const nodes = [aNode('s1', { state: 'unknown' })];
+    site.world.status = {
+      nodes,
+      volumes: [
+        { ...volume, name: 'pg', users: ['shop_db'] },
+        { ...volume, name: 'index', users: ['shop_search'], lastBackupAt: null },
+      ],
+      backups: [aBackup('shop_db', { node: 's1', restoreTo: 's2' })],
+      holds: [
+        { reason: 'LocalDataHeld', machine: 's1', what: 'replace s1', why: 'pg', release: 'discard it', since: at },
+      ],
+    };
+    const outage = new RegExp(
+      `no known backup: shop_search.*\n.*\n✗ Services are down.*: shop_db\\..*\n  ${SKEP.restoreLostNode('prod', 's1')}\n`,
+    );
+    const ended = site.type(REPLACE, 'yes');
+    await expect.poll(site.stderr.text).toMatch(/prod {2}/);
+    expect(site.stderr.text()).toMatch(outage);
+    nodes.push(NEW_NODE);
+    await site.clock.step(2_000);
+    expect(await ended).toBe(0);
+    expect(site.stdout.text()).toMatch(new RegExp(`${outage.source}$`));
+    expect(site.output()).not.toContain('discard it');
+  });
+
   it('is advised by the refusal without it, and exchanges the entry after one question', async () => {
     const site = await afterLoss();
     expect([await site.type('init s4', 'yes'), site.world.changes]).toEqual([1, []]);
@@ -83,7 +126,6 @@ describe('skep init --replace', () => {
   const failing = (name: string, failure: unknown) => (site: Site) => Object.assign(site.serverAt(name), { failure });
   it.each<[string, (site: Site) => unknown, string]>([
     ['the swarm lists the server as up', (site) => setFirstMember(site, { state: 'ready' }), 'lists s1 as up'],
-    ['a new leader has not heard from it', (site) => setFirstMember(site, { state: 'unknown' }), 'again in a minute'],
     ['it is only partitioned from the swarm', failing('s1', undefined), 'its recorded host key'],
     ['it has its key, and rejects the login', failing('s1', 'login-refused'), 'its recorded host key'],
     ['its bastion is down', failing('s1', 'no-way'), 'no evidence'],
@@ -149,14 +191,6 @@ describe('skep init --replace', () => {
     };
     expect(await site.type(REPLACE, 'yes')).toBe(0);
     expect(site.stdout.text().match(/Held \(\w+\)/g)).toEqual(['Held (CanaryFailed)']);
-  });
-
-  it('points to a rebuild if the only manager is lost', async () => {
-    const site = await afterLoss(['s1']);
-    expect([await site.type(REPLACE), site.stderr.text()]).toEqual([
-      1,
-      expect.stringContaining('disaster-recovery.md'),
-    ]);
   });
 
   it.each([

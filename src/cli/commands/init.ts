@@ -30,7 +30,7 @@ export const addInit: AddCommand = ({ register, context, action }) => {
     .option('--name <name>', 'the cluster (default: the one that the specs declare, or prod)')
     .option(
       '--replace <name>',
-      'a permanently lost server, whose place the new one takes. No data is restored or discarded',
+      'a permanently lost server, whose place the new one takes, in a new swarm if it was the only one. No data is restored or discarded',
     );
   withSshOptions(command)
     .option('--docker-version <version>', 'the version to install if no server has Docker', parseVersion)

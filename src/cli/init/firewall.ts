@@ -76,10 +76,10 @@ export async function describeFirewalls(run: InitRun, opened: OpenServers): Prom
 
 /** For the plan of a run after which servers exchange traffic over public addresses. */
 export function cleartextWarning(run: InitRun): readonly string[] {
-  const { addresses, servers, addressPool } = run.plan;
+  const { addresses, servers, addressPools } = run.plan;
   if (!changesNodes(run) || !crossesPublicNetwork(addresses)) return [];
   const [{ name, address, addresses: own }] = servers;
-  const hasUnusedNetwork = addressPool === null && isPublic(address) && !own.every(isPublic);
+  const hasUnusedNetwork = addressPools === null && isPublic(address) && !own.every(isPublic);
   return [
     'Warning: traffic between the servers is unencrypted, and uses public addresses. That includes database queries, and the requests that the proxy has decrypted. A firewall does not change this: see docs/guides/more-servers.md#protect-the-traffic-between-servers.',
     ...(hasUnusedNetwork

@@ -17,6 +17,7 @@ import { getsLogRotation, type PlacedServer } from '../../operations/init/facts.
 import { type InitRequest, inspect } from '../../operations/init/inspect.ts';
 import { statusOf } from '../../operations/init/installed-controller.ts';
 import { planInit } from '../../operations/init/plan.ts';
+import { planRebuild } from '../../operations/init/plan-rebuild.ts';
 import * as steps from '../../operations/init/steps.ts';
 import { confirmLost } from '../../operations/recover/confirm-lost.ts';
 import { describeNodeLosses } from '../../report/node-loss.ts';
@@ -37,7 +38,8 @@ import { withStatusMirror } from '../remote/status-mirror.ts';
 import { waitFor } from '../wait/wait-for.ts';
 import { cleartextWarning, confirmFirewall, describeFirewalls, firewallAdviceInPlan } from './firewall.ts';
 import { describeSkippedPromotion, offerPromotion } from './promotion.ts';
-import { describeReplacement, finishReplacement, powerOffWarning } from './replacement.ts';
+import { describeRebuild, installWithKey, summaryOfRebuild } from './rebuild.ts';
+import { describeReplacement, finishReplacement, powerOffWarning, waitForNode } from './replacement.ts';
 
 export interface InitOptions {
   readonly isPublicNetworkAccepted: boolean;
@@ -62,8 +64,10 @@ export async function init(request: InitRequest, options: InitOptions, paths: Pa
   const dialog = dialogOf(paths, context);
   printStderr(context, `Inspecting ${request.destinations.join(', ')}`);
   const facts = await inspect(request, paths, dialog);
-  const proposed = { facts, plan: planInit(facts), paths, context: dialog };
   const { name, replacement } = facts;
+  const rebuild = replacement?.rebuild;
+  const plan = rebuild ? planRebuild(facts, rebuild) : planInit(facts);
+  const proposed = { facts, plan, paths, context: dialog };
   await assertMayPush(proposed);
   const run =
     options.yesIKnow === undefined ? { ...proposed, plan: await offerPromotion(proposed.plan, context) } : proposed;
@@ -77,23 +81,28 @@ export async function init(request: InitRequest, options: InitOptions, paths: Pa
         : withResumeHint(error);
     });
   }
+  if (rebuild?.usesSops && plan.isInstalling)
+    throw new CliError(
+      `The swarm is ready, but its controller needs the age key of the files that sops has encrypted. Install it, and then run the same command again:\n  ${installWithKey(name)}`,
+    );
   const git = gitSourceIn(facts.files ?? {});
-  if (git && (run.plan.added.length > 0 || (replacement?.pending && run.plan.isPushing)))
+  if (git && !rebuild && (run.plan.added.length > 0 || (replacement?.pending && run.plan.isPushing)))
     throw new CliError(
       `The controller ${replacement ? `replaces ${replacement.name}` : 'adds the servers'} once the spec is on the branch ${git.branch}. Commit and push it, and run the same command again.`,
     );
   const isOnlyCluster = allLocatedSpecs(await readSpecDirectory(paths.specs)).length === 1;
   return withServers(name, paths, context, async (opened) => {
-    if (replacement && run.plan.successor) {
-      const summary = await finishReplacement(
-        opened,
-        replacement,
-        run.plan.successor,
-        options.timeoutMs,
-        run.paths,
-        context,
-      );
-      print(context, [...summary, ...(await describeFirewalls(run, opened))].map(printable));
+    const { successor } = run.plan;
+    if (replacement && successor) {
+      const target = { replacement, successor, timeoutMs: options.timeoutMs };
+      const { summary, outage } = rebuild
+        ? {
+            summary: [],
+            outage: await summaryOfRebuild(run, rebuild, opened, await waitForNode(opened, target, paths, context)),
+          }
+        : await finishReplacement(opened, target, paths, context);
+      // What brings the site back comes last.
+      print(context, [...summary, ...(await describeFirewalls(run, opened)), ...outage].map(printable));
       return EXIT.success;
     }
     const code = await waitUntilReady(opened, run, options, context);
@@ -108,11 +117,11 @@ async function confirmPlan(run: steps.InitRun, todo: readonly Step[], options: I
   const sections = [
     describeServers,
     describeSkippedPromotion,
-    describeReplacement,
+    replacement?.rebuild ? describeRebuild : describeReplacement,
     cleartextWarning,
     firewallAdviceInPlan,
   ];
-  print(context, sections.flatMap((describe) => describe(run)).map(printable));
+  print(context, (await Promise.all(sections.map((describe) => describe(run)))).flat().map(printable));
   // The operator did not name the other nodes of an existing swarm.
   if (run.plan.isAdopting && manager.members.length > 1) await steps.adoptSwarm(run, true);
   const reason = replacement?.pending?.doubt;
@@ -190,7 +199,7 @@ async function ignoreSteps({ facts, paths, context }: steps.InitRun): Promise<re
 function stepsOf(run: steps.InitRun, { archives }: InitRequest, context: CliContext): readonly Step[] {
   const { facts, plan, paths } = run;
   const { name, replacement } = facts;
-  const { servers, addressPool, added, busy, engine, mtu, successor, promotion, isPromoting } = plan;
+  const { servers, addressPools, added, busy, engine, mtu, successor, promotion, isPromoting } = plan;
   const [manager] = servers;
   const managers = facts.manager.members.filter(({ role }) => role === 'manager').map((member) => member.name);
   const withoutGroup = servers.filter(({ needsDockerGroup }) => needsDockerGroup);
@@ -207,8 +216,16 @@ function stepsOf(run: steps.InitRun, { archives }: InitRequest, context: CliCont
     minReadyMs: 30_000,
     yesIKnow: name,
     isTakeOver: false,
-    isBackupPasswordSaved: false,
+    // The file has outlived the server.
+    isBackupPasswordSaved: Boolean(replacement?.rebuild),
   };
+  const exchange = plan.isExchanging &&
+    replacement &&
+    successor && {
+      text: `give the entry of ${replacement.name} in ${file} to ${successor.name} (${successor.route.ssh})`,
+      perform: () => steps.exchangeEntry(run, replacement.name, successor),
+    };
+  const rebuild = replacement?.rebuild;
   return [
     withoutGroup.length > 0 && {
       text: `add the SSH user to the group docker on ${namesOf(withoutGroup)}`,
@@ -222,28 +239,25 @@ function stepsOf(run: steps.InitRun, { archives }: InitRequest, context: CliCont
       text: `install Docker ${engine.version} on ${namesOf(bare)} with apt${engine.isManaged ? ', and hold its packages' : ''}`,
       perform: () => steps.installEngines(run, bare),
     },
-    addressPool !== null && {
+    rebuild && exchange,
+    addressPools !== null && {
       text: `create a swarm on ${manager.name}, at ${manager.address}`,
-      perform: () => steps.createSwarm(run, addressPool),
+      perform: () => steps.createSwarm(run, addressPools),
     },
     plan.isAdopting && {
       text: `label the nodes, and store a cluster record in the swarm${facts.located ? '' : ` and the spec in ${file}`}`,
-      perform: () => steps.adoptSwarm(run, false),
+      perform: () => (rebuild ? steps.recordRebuiltSwarm(run) : steps.adoptSwarm(run, false)),
     },
-    plan.isInstalling && {
-      text: `install the controller on ${managers.join(', ') || manager.name} as the systemd unit skep-controller, and authorize its SSH key on every node`,
-      perform: () => withServers(name, paths, context, (opened) => install(opened, installation, paths, quiet)),
-    },
+    plan.isInstalling &&
+      !rebuild?.usesSops && {
+        text: `install the controller on ${managers.join(', ') || manager.name} as the systemd unit skep-controller, and authorize its SSH key on every node`,
+        perform: () => withServers(name, paths, context, (opened) => install(opened, installation, paths, quiet)),
+      },
     added.length > 0 && {
       text: `add to ${file}: ${roles.join(', ')}${moved}`,
       perform: () => steps.declareServers(run),
     },
-    plan.isExchanging &&
-      replacement &&
-      successor && {
-        text: `give the entry of ${replacement.name} in ${file} to ${successor.name} (${successor.route.ssh})`,
-        perform: () => steps.exchangeEntry(run, replacement.name, successor),
-      },
+    !rebuild && exchange,
     busy.length > 0 && { text: `join ${namesOf(busy)} to the swarm`, perform: () => steps.joinServers(run, busy) },
     plan.isPushing && {
       text: `push all files of ${name} to the controller, which ${replacement ? `removes the lost ${replacement.name} from the swarm, and adds the new server` : 'adds the new nodes'}`,

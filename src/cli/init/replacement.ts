@@ -11,7 +11,12 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { PlacedServer, Replacement } from '../../operations/init/facts.ts';
 import { statusOf } from '../../operations/init/installed-controller.ts';
-import { evaluateReplacement } from '../../operations/init/replacement-progress.ts';
+import {
+  dataHoldOf,
+  evaluateReplacement,
+  pendingRestoresOf,
+  volumesOn,
+} from '../../operations/init/replacement-progress.ts';
 import type { InitRun } from '../../operations/init/steps.ts';
 import { describeNodeLosses } from '../../report/node-loss.ts';
 import { printable } from '../../report/printable.ts';
@@ -50,15 +55,6 @@ export function describeReplacement({ facts, context }: InitRun): readonly strin
   ];
 }
 
-/** An empty start supersedes a volume too, and so does a restore whose backup lacks it. */
-function volumesOn(lost: string, { volumes = [] }: ClusterStatus) {
-  const own = volumes.filter(({ node, contents }) => node === lost && contents !== 'empty');
-  const superseded = own.filter(
-    ({ name, state }) => state === 'Superseded' && volumes.some((copy) => copy.name === name && copy.lastBackupAt),
-  );
-  return { superseded, unrestored: own.filter((volume) => !superseded.includes(volume)) };
-}
-
 function describeData(cluster: string, lost: string, status: ClusterStatus, now: number): readonly string[] {
   const { superseded, unrestored: volumes } = volumesOn(lost, status);
   const elsewhere =
@@ -68,14 +64,7 @@ function describeData(cluster: string, lost: string, status: ClusterStatus, now:
         ]
       : [];
   if (volumes.length === 0) return elsewhere.length > 0 ? elsewhere : [`skep knows of no data on ${lost}.`];
-  const restorable = (status.backups ?? []).filter(({ snapshot, restoreTo = lost }) => snapshot && restoreTo !== lost);
-  // A waiting service reports the node of its backup, which it may have left since.
-  const isWaiting = restorable.some(
-    ({ service, state }) => state === 'AwaitingRestore' && volumes.some(({ users }) => users.includes(service)),
-  );
-  const restore = isWaiting
-    ? SKEP.restore(cluster)
-    : restorable.some(({ node }) => node === lost) && SKEP.restoreLostNode(cluster, lost);
+  const restore = pendingRestoresOf(cluster, lost, status).find(({ hasDestination }) => hasDestination)?.command;
   return [
     ...elsewhere,
     `This data on ${lost} has not been restored:`,
@@ -90,57 +79,82 @@ function describeData(cluster: string, lost: string, status: ClusterStatus, now:
 
 /** Printed just above the question. */
 export function powerOffWarning({ facts: { replacement } }: InitRun): string | null {
-  if (!replacement?.pending) return null;
-  const { name, pending } = replacement;
+  if (!replacement?.pending && !replacement?.rebuild) return null;
+  const { name, pending, rebuild, destination } = replacement;
+  const hasSameAddress = pending ? pending.newKey !== null : (rebuild?.lost?.ssh ?? destination) === destination;
   return printable(
-    pending.newKey === null
+    !hasSameAddress
       ? `A server that does not respond may still be running and accepting writes. Before you confirm, power ${name} off at its provider, and remove its DNS records.`
       : `The new server has the address of ${name}. Unless it is the same machine, power the old one off at its provider before you confirm, and remove the DNS records that still lead to it.`,
   );
 }
 
-/** Waits for the new node and its controller, and returns the summary. */
-export async function finishReplacement(
-  opened: OpenServers,
-  { name: lost, unreachable }: Replacement,
-  successor: PlacedServer,
-  timeoutMs: number,
-  paths: Paths,
-  context: CliContext,
-): Promise<readonly string[]> {
+interface Target {
+  readonly replacement: Replacement;
+  readonly successor: PlacedServer;
+  readonly timeoutMs: number;
+}
+
+/** Empty if no service lacks its data. Ends with the command that restores it, if there is one. */
+function describeOutage(cluster: string, lost: string, status: ClusterStatus, isFinished: boolean): readonly string[] {
+  const restores = pendingRestoresOf(cluster, lost, status);
+  const stranded = volumesOn(lost, status).unrestored.flatMap(({ users }) => users);
+  const others = [...new Set(stranded)].filter((name) => restores.every(({ services }) => !services.includes(name)));
+  return [
+    ...(others.length > 0
+      ? [
+          `✗ These services lack their data, which is on ${lost} and has no known backup: ${others.sort().join(', ')}. For your choices, run:`,
+          `  ${SKEP.status(cluster)}`,
+        ]
+      : []),
+    ...restores.flatMap(({ services, command, hasDestination }) => {
+      const early = hasDestination ? 'Run now, in another terminal' : 'Once the new server has joined, run';
+      return [
+        `✗ Services are down, or run without their data. Waiting for a restore: ${services.join(', ')}. ${isFinished ? 'Run' : early}:`,
+        `  ${command}`,
+      ];
+    }),
+  ];
+}
+
+/** Waits for the new node and its controller. `outage` is what still keeps services down. */
+export async function finishReplacement(opened: OpenServers, target: Target, paths: Paths, context: CliContext) {
+  const { successor, timeoutMs } = target;
+  const { name: lost, unreachable } = target.replacement;
   const { cluster, spec, located } = opened;
   const reachable = { ...opened, machines: opened.machines.filter(({ name }) => !unreachable.includes(name)) };
-  const status = await waitForNode(reachable, lost, successor, timeoutMs, paths, context);
+  let status = await waitForNode(reachable, target, paths, context);
   const isManager = opened.machines.some(({ name, pool }) => name === successor.name && pool === MANAGERS);
   if (isManager) {
     printStderr(context, 'Waiting until every manager runs the controller');
     await waitForControllers(reachable, timeoutMs, context);
+    // The operator may have restored the data meanwhile.
+    status = statusOf((await findCopies(reachable, context)).leader, cluster) ?? status;
   }
   const hosts = [...new Set(routesOf(spec).map(({ host }) => host))];
   const address = successor.addresses.find(isPublic) ?? 'its public address';
   const role = isManager ? 'a manager, and runs the controller' : 'a worker';
   const holds = status.holds.filter(({ isWished }) => !isWished);
-  const awaiting = (status.backups ?? [])
-    .flatMap(({ service, state }) => (state === 'AwaitingRestore' ? service : []))
-    .sort();
-  return [
+  const summary = [
     lost === successor.name ? `✓ ${lost} is ${role}.` : `✓ ${successor.name} has replaced ${lost}. It is ${role}.`,
-    ...holds.flatMap(({ reason, what, why, release }) => [
-      `Held (${reason}): ${what}, because ${why}.`,
-      `  To continue: ${release}`,
+    ...holds.flatMap((hold) => [
+      `Held (${hold.reason}): ${hold.what}, because ${hold.why}.`,
+      // Most ways to end that hold discard the data.
+      hold === dataHoldOf(status, lost)
+        ? `  For the details: ${SKEP.status(cluster)}`
+        : `  To continue: ${hold.release}`,
     ]),
-    ...(awaiting.length > 0 ? [`Waiting for a restore: ${awaiting.join(', ')}. Run: ${SKEP.restore(cluster)}`] : []),
     ...describeNodeLosses(status.nodeLoss, context.clock.now()),
     `Update ${hosts.length > 0 ? `the DNS records of ${hosts.join(', ')}` : 'your DNS records'}: add ${successor.name} (${address}), and remove the lost server.`,
     `Colleagues and pipelines need their SSH keys on ${successor.name}, and the new spec: commit ${relative(context.cwd, located.file.path)}.`,
   ];
+  return { summary, outage: describeOutage(cluster, lost, status, true) };
 }
 
-async function waitForNode(
+/** Returns the first status in which the new node takes tasks. Says first which services are down meanwhile. */
+export async function waitForNode(
   opened: OpenServers,
-  lost: string,
-  successor: PlacedServer,
-  timeoutMs: number,
+  { replacement: { name: lost, rebuild }, successor, timeoutMs }: Target,
   paths: Paths,
   context: CliContext,
 ): Promise<ClusterStatus> {
@@ -149,10 +163,16 @@ async function waitForNode(
   const target = { lost, successor, specHash: await sentSpecHashOf(spec, paths) };
   const deadline = clock.monotonic() + timeoutMs;
   const shouldPrint = createProgressFilter();
+  let outage: readonly string[] | null = null;
   for (;;) {
     const status = statusOf((await findCopies(opened, context)).leader, cluster);
     const result = evaluateReplacement(status, target);
     if (result.kind === 'done') return status as ClusterStatus;
+    if (status && !rebuild) {
+      const isFirst = outage === null;
+      outage = describeOutage(cluster, lost, status, false).map(printable);
+      if (isFirst && outage.length > 0) printStderr(context, outage);
+    }
     const reason = printable(result.reason);
     if (result.kind === 'waiting' && clock.monotonic() < deadline) {
       if (shouldPrint(reason, clock.monotonic()))
@@ -162,7 +182,12 @@ async function waitForNode(
     }
     const after = result.kind === 'failed' || signal.aborted ? '' : ` after ${describeDuration(timeoutMs)}`;
     throw new CliError(
-      `The replacement is not complete${after}: ${reason}\nFor details: ${SKEP.explain(cluster)}\nTo continue, run the same command again.`,
+      [
+        `The replacement is not complete${after}: ${reason}`,
+        `For details: ${SKEP.explain(cluster)}`,
+        'To continue, run the same command again.',
+        ...(outage ?? []),
+      ].join('\n'),
     );
   }
 }

@@ -10,6 +10,7 @@ const STATE_ENTRIES = [
   'history.sqlite*',
   'hosts',
   'intents',
+  'lost',
   'orders',
   'owner',
   'region',

@@ -180,7 +180,7 @@ const controllerOffer = (name: string, isControllerRunning: boolean): readonly s
       ];
 
 /** Planner facts for a cluster that no controller has managed yet. */
-function initialPlanFacts(owner: string, { clock, version }: DialogDeps): PlanFacts {
+export function initialPlanFacts(owner: string, { clock, version }: DialogDeps): PlanFacts {
   const writer = version.split('.').slice(0, 2).join('.');
   const now = clock.now();
   return { owner, term: 0, writer, listedAt: now, deletionsLastHour: 0, maxDeletions: 1, unreachableSince: null };

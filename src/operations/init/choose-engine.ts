@@ -70,17 +70,21 @@ function assertCompatible(facts: InitFacts, version: string): void {
     ...(declared ? [`${declared} in the spec`] : []),
     ...(requested ? [`${requested} in --docker-version`] : []),
   ];
+  const remedy = facts.replacement?.rebuild
+    ? 'install the same version there, or change spec.engine.version'
+    : 'install the same version on all servers';
   throw refusal([
-    `Docker versions differ (${versions.join(', ')}), and this command changes no running engine: install the same version on all servers`,
+    `Docker versions differ (${versions.join(', ')}), and this command changes no running engine: ${remedy}`,
   ]);
 }
 
 /** @param version undefined if the servers have no release of the default series in common */
 function installationProblems(facts: InitFacts, version: string | undefined): readonly string[] {
   const isFixedByCluster = declaredIn(facts) !== null || runningEngines(facts).length > 0;
-  const remedy = isFixedByCluster
-    ? 'A new server gets the version of the others, so upgrade those first: see docs/guides/hosts.md#upgrade-docker'
-    : 'Choose a version with --docker-version';
+  const inCluster = facts.replacement?.rebuild
+    ? 'Set spec.engine.version to one of those'
+    : 'A new server gets the version of the others, so upgrade those first: see docs/guides/hosts.md#upgrade-docker';
+  const remedy = isFixedByCluster ? inCluster : 'Choose a version with --docker-version';
   return [facts.manager, ...facts.others].flatMap(({ name, route }) => {
     const offers = facts.offers.get(route.ssh);
     if (!offers) return [];

@@ -1,4 +1,6 @@
 import { join } from 'node:path';
+import type { ResolveHost } from '../../base/resolve-host.ts';
+import type { ServesHost } from '../../base/serves-host.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import { clusterSpecSchema } from '../../model/cluster-spec/schema.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -9,6 +11,9 @@ import type { InitFacts } from './facts.ts';
 
 export interface InitDeps extends DialogDeps {
   servers(document: ClusterDocument): Promise<Servers>;
+  readonly servesHost: ServesHost;
+  /** If omitted, no name is looked up. */
+  readonly resolveHost?: ResolveHost;
 }
 
 /** A document through which skep reaches servers that no spec lists yet. It is never stored. */

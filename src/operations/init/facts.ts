@@ -63,6 +63,21 @@ export interface Replacement {
     /** What responds at that address, if it is neither of the two servers. */
     readonly doubt: string | null;
   } | null;
+  /** Null unless the lost server was the only one, so that the new one gets a new swarm. */
+  readonly rebuild: Rebuild | null;
+}
+
+export interface Rebuild {
+  /** The entry of the lost server. Null if the new one has the same entry, as after `skep trust`. */
+  readonly lost: HostEntry | null;
+  /** An earlier run from this directory has given the entry to the new server. */
+  readonly isResumed: boolean;
+  /** The last status of the lost swarm. Null if this directory has none. */
+  readonly lastStatus: ClusterStatus | null;
+  /** The controller cannot be installed without the age key, which only `skep install` accepts. */
+  readonly usesSops: boolean;
+  /** Signs that the cluster may still run elsewhere. */
+  readonly warnings: readonly string[];
 }
 
 /** The entries of the spec, without the one that this run replaces. */
@@ -75,10 +90,13 @@ export const stayingEntries = ({
   );
 
 /** Why the server cannot run the cluster's controller. The leader checks the same before it installs one on a new manager. */
-export const controllerObstaclesOf = (server: CandidateServer, { name, files }: InitFacts): readonly string[] =>
+export const controllerObstaclesOf = (
+  server: CandidateServer,
+  { name, files, replacement }: InitFacts,
+): readonly string[] =>
   missingPrerequisites(server, {
     cluster: name,
-    usesSops: usesSops(files ?? {}),
+    usesSops: replacement?.rebuild?.usesSops || usesSops(files ?? {}),
     usesGit: gitSourceIn(files ?? {}) !== null,
     hasStacks: !server.needsEngine,
   });

@@ -1,42 +1,24 @@
-import { badInput, CliError } from '../../base/exit.ts';
-import { NotReached } from '../../docker/not-reached.ts';
+import { badInput } from '../../base/exit.ts';
+import { FAILOVER } from '../../install/managers/find-copies.ts';
 import { type CandidateServer, inspectServer } from '../../install/managers/inspect-server.ts';
 import { routesIn } from '../../install/managers/routes.ts';
 import type { ServerAccess } from '../../install/managers/server-scripts.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import { SKEP } from '../../model/commands.ts';
-import { fingerprint, isSameHostKey, preferredHostKey, VERIFY_HOST_KEY_HINT } from '../../model/hosts/host-key.ts';
-import {
-  describeUnreachableServers,
-  outageEvidenceOf,
-  type UnreachableServer,
-} from '../../model/hosts/unreachable-cause.ts';
+import { isSameHostKey, preferredHostKey } from '../../model/hosts/host-key.ts';
+import { describeUnreachableServers, outageEvidenceOf } from '../../model/hosts/unreachable-cause.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { filesOf } from '../../model/installed/file-set.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
-import type { Paths } from '../../model/paths.ts';
-import type { ServerEntry } from '../../providers/servers.ts';
-import { printable } from '../../report/printable.ts';
 import { specIn } from '../../spec-files/delivery/cluster-files.ts';
-import { documentFor, type InitDeps } from './connect.ts';
-import { type InitFacts, type Replacement, refusal } from './facts.ts';
+import { documentFor } from './connect.ts';
+import { type Replacement, refusal } from './facts.ts';
+import { inspectOnlyManager } from './inspect-only-manager.ts';
 import { readController, reasonTooOld, waitForFailover } from './installed-controller.ts';
-import { describeLostQuorum, reasonNotLost } from './judge-lost-server.ts';
+import { describeLostQuorum, isUnknown, reasonNotLost } from './judge-lost-server.ts';
+import { confirmHostKey, type Inspection, scanKeys, tryLogin } from './probe-lost-server.ts';
 
 /** Gathers the evidence about the server that `--replace` names, before skep logs in to the new one. Changes nothing. */
-
-interface Inspection {
-  readonly cluster: Pick<InitFacts, 'name' | 'located' | 'ssh' | 'owner'>;
-  /** The name of the lost server. */
-  readonly name: string;
-  /** The SSH destination of the new server. */
-  readonly destination: string;
-  readonly paths: Paths;
-  readonly context: InitDeps;
-}
-
-/** Longer than ssh's own timeouts through a bastion, whose errors tell a dead server from a dead bastion. */
-const LOGIN_TIMEOUT_MS = 60_000;
 
 const WITHOUT_UPGRADE =
   'An upgrade needs every manager, so set spec.health.replace: true, and exchange the entry yourself: see docs/guides/hosts.md#add-and-remove-servers';
@@ -55,7 +37,11 @@ export async function inspectLostServer(inspection: Inspection): Promise<Replace
   const others = declared.filter((entry) => entry.name !== name);
   const servers = await context.servers(documentFor(cluster, others, paths));
   const access = { cluster: cluster.name, servers, signal: context.signal };
-  return gatherEvidence(inspection, declared, access).finally(() => servers.close());
+  try {
+    return (await inspectOnlyManager(inspection, access)) ?? (await gatherEvidence(inspection, declared, access));
+  } finally {
+    await servers.close();
+  }
 }
 
 async function gatherEvidence(
@@ -78,7 +64,15 @@ async function gatherEvidence(
   const initial = await findSurvivors(access, declared, name);
   const hasWaited = await waitForFailover({ ...access, machines: initial.survivors }, name, context);
   // In the meantime, the swarm may have noticed the loss, or the server's return.
-  const { survivors, unreachable, members } = hasWaited ? await findSurvivors(access, declared, name) : initial;
+  let found = hasWaited ? await findSurvivors(access, declared, name) : initial;
+  // A new Raft leader lists every node as unknown until its heartbeat arrives or is overdue.
+  const deadline = context.clock.monotonic() + FAILOVER.timeoutMs;
+  for (let polls = 0; isUnknown(found.members, name) && context.clock.monotonic() < deadline; polls++) {
+    if (polls === 0) context.printStderr(`Waiting until the swarm knows whether ${name} is up.`);
+    await context.clock.sleep(FAILOVER.pollMs, access.signal);
+    found = await findSurvivors(access, declared, name);
+  }
+  const { survivors, unreachable, members } = found;
   const managers = { ...access, machines: survivors };
   const controller = await readController(managers, context);
   if (!controller) throw refusal([`no manager has a controller. To install it: ${SKEP.install(cluster.name)}`]);
@@ -91,7 +85,7 @@ async function gatherEvidence(
   const entry = sent?.find((each) => each.name === name) ?? local;
   const namesakes = members.filter((member) => member.name === name);
   if (!entry && !route && namesakes.length === 0) throw unknownName;
-  const finished = { name, destination, unreachable, status: controller.status, pending: null };
+  const finished = { name, destination, unreachable, status: controller.status, pending: null, rebuild: null };
   if (!entry) return finished;
 
   const hostKey = entry.hostKey ?? preferredHostKey(route?.hostKeys ?? []);
@@ -118,17 +112,6 @@ async function gatherEvidence(
   return { ...finished, pending: { entry, labels: namesakes[0]?.labels ?? {}, newKey, doubt } };
 }
 
-/** Returns why the login failed, or null. */
-function tryLogin({ servers, signal }: ServerAccess, id: string): Promise<UnreachableServer | null> {
-  return servers.run(id, { script: 'true', limitMs: LOGIN_TIMEOUT_MS, asUser: true }, signal).then(
-    () => null,
-    (error: Error) => {
-      signal.throwIfAborted();
-      return { id, detail: error.message, ...(error instanceof NotReached && { silence: error.unreachableCause }) };
-    },
-  );
-}
-
 /** The other managers, and the swarm's nodes. Rejects if none of those managers has a quorum. */
 async function findSurvivors(access: ServerAccess, declared: readonly HostEntry[], name: string) {
   const managers = declared.filter(({ pool }) => pool === MANAGERS);
@@ -141,32 +124,4 @@ async function findSurvivors(access: ServerAccess, declared: readonly HostEntry[
   if (members.length > 0) return { survivors, unreachable: unreachable.map(({ id }) => id), members };
   const includeLost = others.length < managers.length;
   throw refusal([describeLostQuorum(access.cluster, name, { responding: survivors.length, unreachable, includeLost })]);
-}
-
-/** The keys at the lost server's destination and at the new one's. Equal keys reveal one server under any alias. */
-async function scanKeys({ cluster, destination, paths, context }: Inspection, lost: ServerEntry) {
-  const entries = [lost.ssh, destination].map((ssh) => ({ name: ssh, ssh, hostKey: null, address: null }));
-  const provider = await context.provider('hosts', cluster.owner, paths);
-  const shown = await provider
-    .hostKeys?.(documentFor(cluster, entries, paths), [...new Set([lost.ssh, destination])], context.signal)
-    .finally(() => provider.close());
-  return entries.map(({ name }) => shown?.find(({ machine }) => machine === name)?.key ?? null);
-}
-
-/** A changed key looks the same as an intercepted connection, so `--yes-i-know` does not answer this question. */
-async function confirmHostKey(
-  { cluster, name, context }: Inspection,
-  key: string,
-  recorded: string | null,
-): Promise<void> {
-  const replaced = recorded === null ? '' : `, instead of ${fingerprint(recorded)}`;
-  context.print([
-    printable(`The server at the address of ${name} has a new host key: ${fingerprint(key)}${replaced}`),
-    VERIFY_HOST_KEY_HINT,
-  ]);
-  const answer = await context.confirm('Type yes to trust this key', 'yes');
-  if (answer === 'confirmed') return;
-  const hint =
-    answer === 'no-terminal' ? ` In a script, first accept the key with: ${SKEP.trust(cluster.name, name)}` : '';
-  throw new CliError(`The new host key was not accepted. Nothing was changed.${hint}`);
 }

@@ -2,6 +2,7 @@ import { badInput, CliError } from '../../base/exit.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import { probeReachability } from '../../install/managers/access.ts';
 import { type CandidateServer, inspectServer } from '../../install/managers/inspect-server.ts';
+import { readFileSet } from '../../install/managers/manager-files.ts';
 import { whyNoRelease } from '../../install/managers/release-source.ts';
 import { failuresOf, type ServerAccess } from '../../install/managers/server-scripts.ts';
 import { targetFor } from '../../install/managers/survey.ts';
@@ -25,6 +26,7 @@ import { documentFor, type InitDeps } from './connect.ts';
 import { type InitFacts, type Replacement, refusal, stayingEntries } from './facts.ts';
 import { inspectLostServer } from './inspect-lost-server.ts';
 import { readController } from './installed-controller.ts';
+import { REBUILD_ADVICE } from './judge-lost-server.ts';
 import { onlyWorkerOf } from './promotion.ts';
 
 export interface InitRequest {
@@ -107,7 +109,7 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
     });
     const working = known.filter(({ ssh }) => found.has(ssh));
     const failed = known.filter(({ ssh }) => !found.has(ssh));
-    if (failures.length > 0) throw refusal([...failures, ...replacementHints(request, failed, working)]);
+    if (failures.length > 0) throw refusal([...failures, ...replacementHints(request, declared, failed, working)]);
     const all = machines.flatMap(({ ssh }) => found.get(ssh) ?? []);
     const isSame = (a: CandidateServer, b: CandidateServer): boolean =>
       a.name === b.name && a.route.address === b.route.address;
@@ -121,9 +123,12 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
     const bare = machines.filter(({ ssh }) =>
       inspected.some((each) => each.route.ssh === ssh && each.needsEngine && each.hasApt),
     );
+    const isRebuild = Boolean(replacement?.rebuild);
     const controller =
-      spec && runsOnManagers(spec) ? await readController({ ...access, machines: known }, context) : null;
-    const fileSet = controller?.fileSet ?? null;
+      spec && runsOnManagers(spec) && !isRebuild ? await readController({ ...access, machines: known }, context) : null;
+    // The search for a controller would also ask the lost server.
+    const own = isRebuild && manager.copy?.current ? await readFileSet(access, via) : null;
+    const fileSet = controller?.fileSet ?? (own?.pushed ? own : null);
     return {
       ...cluster,
       owner,
@@ -171,10 +176,12 @@ async function contactServers(
 /** The command that would replace each of these servers with the one that the operator named. */
 function replacementHints(
   request: InitRequest,
+  declared: readonly HostEntry[],
   failed: readonly HostEntry[],
   working: readonly HostEntry[],
 ): readonly string[] {
-  if (request.replace !== undefined || working.length === 0) return [];
+  if (request.replace !== undefined || failed.length === 0) return [];
+  if (working.length === 0 && declared.length > 1) return [`If all managers are permanently lost, ${REBUILD_ADVICE}`];
   const server = request.destinations.find((ssh) => working.every((entry) => entry.ssh !== ssh)) ?? 'root@NEW';
   return failed.map(
     ({ name }) => `If ${name} is permanently lost, replace it: ${SKEP.replaceServer(server, name, request.name)}`,

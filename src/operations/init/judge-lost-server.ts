@@ -10,6 +10,8 @@ import {
 
 const GUIDE = 'docs/guides/more-servers.md';
 
+export const REBUILD_ADVICE = 'rebuild the cluster: see docs/guides/disaster-recovery.md#if-skep-ran-on-the-managers';
+
 const retirementAdvice = (name: string): string =>
   `To retire ${name} with its data, see ${GUIDE}#retire-a-running-server. To give it up, power it off and run this command again`;
 
@@ -24,12 +26,9 @@ export function describeLostQuorum(
   },
 ): string {
   const { responding, unreachable, includeLost } = managers;
-  const rebuild = 'rebuild the cluster: see docs/guides/disaster-recovery.md';
-  if (responding + unreachable.length === 0)
-    return `${name} is the only manager, so no controller is left to replace it. If it is permanently lost, ${rebuild}`;
   if (responding === 0) {
     const { why, cure } = describeUnreachableServers(unreachable, cluster);
-    return `no other manager responds: ${why}. First ${cure}. If all managers are permanently lost, ${rebuild}`;
+    return `no other manager responds: ${why}. First ${cure}. If all managers are permanently lost, ${REBUILD_ADVICE}`;
   }
   const lost = [...(includeLost ? [name] : []), ...unreachable.map(({ id }) => id)];
   return `the swarm has lost its quorum. Start the managers that are down. If they are permanently lost, first run ${SKEP.recover(cluster, lost.length > 0 ? { lost } : {})}`;
@@ -43,9 +42,12 @@ export interface LossEvidence {
   readonly failure: UnreachableServer | null;
 }
 
+export const isUnknown = (members: LossEvidence['members'], name: string): boolean =>
+  members.some((member) => member.name === name && member.state === 'unknown');
+
 /** Null if the server may be off, or another server has its address. */
 export function reasonNotLost(cluster: string, { name, members, failure }: LossEvidence): string | null {
-  if (members.some(({ state }) => state === 'unknown'))
+  if (isUnknown(members, name))
     return `the swarm has just elected a leader, and does not know yet whether ${name} is up. Run this command again in a minute`;
   if (members.some(({ state, isReachableManager }) => state !== 'down' || isReachableManager))
     return `the swarm lists ${name} as up, and notices a failure within a minute. ${retirementAdvice(name)}`;

@@ -28,8 +28,8 @@ export interface InitPlan {
   readonly mtu: MtuPlan;
   /** The manager comes first. */
   readonly servers: readonly [PlacedServer, ...PlacedServer[]];
-  /** The address pool of a new swarm. Null if the swarm exists. */
-  readonly addressPool: string | null;
+  /** The address pools of a new swarm. Null if the swarm exists. */
+  readonly addressPools: readonly string[] | null;
   readonly isAdopting: boolean;
   readonly isInstalling: boolean;
   /** The servers that get an entry in the spec after the adoption. */
@@ -126,7 +126,7 @@ export function planInit(facts: InitFacts): InitPlan {
     engine,
     mtu: chooseMtu(servers, engine.version),
     servers,
-    addressPool: manager.members.length > 0 ? null : chooseAddressPool(all),
+    addressPools: manager.members.length > 0 ? null : [chooseAddressPool(all)],
     isAdopting: !spec || manager.record === null,
     isInstalling: files === null,
     successor,
@@ -147,7 +147,7 @@ export const withPromotion = (plan: InitPlan): InitPlan => ({
   added: plan.added.map(({ server }) => ({ server, pool: MANAGERS })),
 });
 
-const isEntryOf = (server: PlacedServer, { name, ssh, address, hostKey }: HostEntry): boolean =>
+export const isEntryOf = (server: PlacedServer, { name, ssh, address, hostKey }: HostEntry): boolean =>
   isSameJson(entryOf(server), { name, ssh, address, hostKey });
 
 /** A server with a lost one's name has another destination, or other keys. */
@@ -158,7 +158,11 @@ const isRouteTo = ({ route }: CandidateServer, { ssh, hostKeys }: SshRoute): boo
 const isBusy = ({ engine, oldData }: CandidateServer): boolean =>
   engine ? engine.swarm === 'inactive' && engine.containers > 0 : (oldData?.containers ?? 0) > 0;
 
-function engineProblems(server: CandidateServer, isMember: boolean, manager: CandidateServer): readonly string[] {
+export function engineProblems(
+  server: CandidateServer,
+  isMember: boolean,
+  manager: CandidateServer,
+): readonly string[] {
   const { name, engine, needsEngine, hasApt, hasSystemd, role, oldData } = server;
   if (needsEngine && !(hasApt && hasSystemd))
     return [`${name} has no Docker, and skep installs it only on Debian and Ubuntu with systemd: install it yourself`];
@@ -179,11 +183,16 @@ function engineProblems(server: CandidateServer, isMember: boolean, manager: Can
 function ownershipProblems({ name, located, owner, manager }: InitFacts): readonly string[] {
   const { record, members } = manager;
   const isDeclared = located?.document.spec?.spec.hosts?.machines.some(({ ssh }) => ssh === manager.route.ssh);
+  const spec = located?.document.spec;
+  const [only, ...more] = spec?.spec.hosts?.machines ?? [];
+  const create =
+    spec && runsOnManagers(spec) && only && more.length === 0
+      ? `If ${only.name} was reinstalled, or replaces a lost server, run ${SKEP.replaceServer(only.ssh, only.name, name)}`
+      : `To create that swarm, run ${SKEP.runOnce()}`;
   if (located && !(members.length > 0 && isDeclared))
     return [
-      `${located.file.shown} declares ${name}, but none of its managers is in a working swarm. To create that swarm, run ${SKEP.runOnce()}. For a new cluster, pass another --name`,
+      `${located.file.shown} declares ${name}, but none of its managers is in a working swarm. ${create}. For a new cluster, pass another --name`,
     ];
-  const spec = located?.document.spec;
   // Such a spec is not from an interrupted run, and its controller may run on another computer.
   if (spec && record && !runsOnManagers(spec) && (spec.spec.stacks?.length || spec.spec.backups))
     return [

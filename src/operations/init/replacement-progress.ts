@@ -1,3 +1,4 @@
+import { SKEP } from '../../model/commands.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { untimedMessageOf } from '../../model/status/summary.ts';
 import { failed, type WaitResult, waiting } from '../wait/evaluate-wait.ts';
@@ -9,7 +10,7 @@ interface ReplacementTarget {
 }
 
 /** The hold that retains the lost server's node until its data is restored or given up. */
-const dataHoldOf = ({ holds }: ClusterStatus, lost: string) =>
+export const dataHoldOf = ({ holds }: ClusterStatus, lost: string) =>
   holds.find(({ reason, machine }) => reason === 'LocalDataHeld' && machine === lost);
 
 /**
@@ -29,4 +30,33 @@ export function evaluateReplacement(
   const isServing = node?.state === 'ready' || node?.state === 'leader';
   const isLeaving = status.nodes.some((other) => other !== node && other.name === lost) && !dataHoldOf(status, lost);
   return isServing && !isLeaving && !status.staleSince ? { kind: 'done' } : waiting(untimedMessageOf(status));
+}
+
+/** An empty start supersedes a volume too, and so does a restore whose backup lacks it. */
+export function volumesOn(lost: string, { volumes = [] }: ClusterStatus) {
+  const own = volumes.filter(({ node, contents }) => node === lost && contents !== 'empty');
+  const superseded = own.filter(
+    ({ name, state }) => state === 'Superseded' && volumes.some((copy) => copy.name === name && copy.lastBackupAt),
+  );
+  return { superseded, unrestored: own.filter((volume) => !superseded.includes(volume)) };
+}
+
+/** The restores that the loss has made necessary. `hasDestination`: a node can take some of the data now. */
+export function pendingRestoresOf(cluster: string, lost: string, status: ClusterStatus) {
+  const { backups = [] } = status;
+  // A waiting service reports the node of its backup, which it may have left since.
+  const awaiting = backups.filter(({ state }) => state === 'AwaitingRestore');
+  const stranded = volumesOn(lost, status).unrestored.flatMap(({ users }) => users);
+  const onLost = backups.filter(
+    (backup) =>
+      backup.snapshot && backup.node === lost && stranded.includes(backup.service) && !awaiting.includes(backup),
+  );
+  return [
+    { some: awaiting, command: SKEP.restore(cluster) },
+    { some: onLost, command: SKEP.restoreLostNode(cluster, lost) },
+  ].flatMap(({ some, command }) => {
+    const services = [...new Set(some.flatMap(({ service, sharedWith = [] }) => [service, ...sharedWith]))].sort();
+    const hasDestination = some.some(({ snapshot, restoreTo = lost }) => snapshot && restoreTo !== lost);
+    return some.length > 0 ? { services, command, hasDestination } : [];
+  });
 }

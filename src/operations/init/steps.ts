@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { CliError } from '../../base/exit.ts';
+import { adoptedRecord, labellingSteps } from '../../controller/plan/lifecycle/adoption.ts';
 import { onEach, runOnServer, type ScriptName } from '../../install/managers/server-scripts.ts';
 import { surveyServers } from '../../install/managers/survey.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
@@ -13,10 +14,11 @@ import type { ClusterRef } from '../../providers/refs.ts';
 import { appendTo, changeSpec, changeText, type SpecEdit } from '../../spec-files/change-spec.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
-import { adopt } from '../adopt/adopt.ts';
-import { valueOrThrow } from '../adopt/swarm-labels.ts';
+import { adopt, initialPlanFacts } from '../adopt/adopt.ts';
+import { changeLabels, observeOrThrow, valueOrThrow } from '../adopt/swarm-labels.ts';
 import { documentFor, type InitDeps } from './connect.ts';
 import { entryOf, getsLogRotation, type InitFacts, type PlacedServer } from './facts.ts';
+import { setAsideLostSwarm } from './lost-swarm-state.ts';
 import { type InitPlan, WORKERS } from './plan.ts';
 import type { Promotion } from './promotion.ts';
 
@@ -80,10 +82,14 @@ export const installEngines = (run: InitRun, targets: readonly PlacedServer[]): 
     }),
   );
 
-export const createSwarm = (run: InitRun, addressPool: string): Promise<void> =>
+export const createSwarm = (run: InitRun, addressPools: readonly string[]): Promise<void> =>
   withProvider(run, async ({ swarm }, ref) => {
-    const desired = expand(ref.spec, { path: ref.path, line: 1, commit: null });
-    const options = { ...desired.swarm, ...desired.swarmOptions, addressPools: [addressPool], isActive: true } as const;
+    const { located, replacement } = run.facts;
+    await forgetLostSwarm(run);
+    // Some options cannot be changed later.
+    const declared = replacement?.rebuild ? located?.document.spec : null;
+    const desired = expand(declared ?? ref.spec, { path: ref.path, line: 1, commit: null });
+    const options = { ...desired.swarm, ...desired.swarmOptions, addressPools, isActive: true } as const;
     valueOrThrow(await swarm.init(ref, run.plan.servers[0].name as MachineId, options, run.context.signal));
   });
 
@@ -107,6 +113,40 @@ export async function adoptSwarm(run: InitRun, isDryRun: boolean): Promise<void>
     ...(!isDryRun && silent),
     openProvider: () => Promise.reject(new Error('only --stacks opens a managed cluster')),
   });
+}
+
+/** Does nothing unless the run rebuilds the cluster. */
+async function forgetLostSwarm({ facts: { name, located, replacement }, paths }: InitRun): Promise<void> {
+  const entry = replacement?.rebuild && (replacement.rebuild.lost ?? located?.document.spec?.spec.hosts?.machines[0]);
+  if (entry) await setAsideLostSwarm(name, { entry, destination: replacement.destination }, paths);
+}
+
+/**
+ * Labels the node of a rebuilt swarm, and stores the record. Unlike an adoption, it does not require that the swarm matches the
+ * spec already: nothing runs there, and the controller applies the rest.
+ */
+export async function recordRebuiltSwarm(run: InitRun): Promise<void> {
+  const { facts, paths, context } = run;
+  const { name, owner } = facts;
+  await forgetLostSwarm(run);
+  const { file, document } = await findClusterSpec(name, paths);
+  const spec = document.spec ?? checkSpec(file.shown, file.text, name);
+  const desired = expand(spec, { path: file.shown, line: 1, commit: null });
+  const ref = { cluster: name as ClusterName, spec, path: file.path };
+  const provider = await context.provider('hosts', owner, paths);
+  try {
+    provider.registerSpec?.(ref);
+    // Without a record, the provider refuses the server, and names its swarm.
+    const [refused] = valueOrThrow(await provider.infrastructure.observe(ref, context.signal)).refused ?? [];
+    const adopted = { ref: { ...ref, swarm: refused?.unkept ?? null }, desired };
+    const swarm = valueOrThrow((await observeOrThrow(provider, adopted.ref, null, context)).swarm);
+    if (swarm === null) throw new CliError(`The new swarm does not respond${refused ? `: ${refused.why}` : '.'}`);
+    await changeLabels(provider, adopted, (observed) => labellingSteps(desired, observed), context);
+    const record = adoptedRecord(desired, swarm, initialPlanFacts(owner, context), context.clock.now());
+    valueOrThrow(await provider.records.swap(ref.cluster, null, record, context.signal));
+  } finally {
+    await provider.close();
+  }
 }
 
 /** Gives every server a host key: the one that the operator saw, or else the one that the server reports. */
@@ -163,10 +203,17 @@ export async function declareServers({ facts: { name }, plan, paths }: InitRun):
 }
 
 /** Gives the lost server's entry to the new one, with its pool and zone. */
-export async function exchangeEntry({ facts, paths }: InitRun, lost: string, successor: PlacedServer): Promise<void> {
+export async function exchangeEntry(run: InitRun, lost: string, successor: PlacedServer): Promise<void> {
+  const { facts, paths } = run;
   const located = await findClusterSpec(facts.name, paths);
-  const index = located.document.spec?.spec.hosts?.machines.findIndex(({ name }) => name === lost) ?? -1;
+  const machines = located.document.spec?.spec.hosts?.machines ?? [];
+  const rebuild = facts.replacement?.rebuild;
+  // An earlier run may have exchanged the only entry, for a server that has been renamed since.
+  const index = machines.findIndex(({ name, ssh }) =>
+    rebuild?.isResumed ? ssh === successor.route.ssh : name === lost,
+  );
   if (index < 0) throw new CliError(`${located.file.shown} has changed, and no longer has a valid entry for ${lost}.`);
+  await forgetLostSwarm(run);
   const changes = Object.entries(entryOf(successor)).map(([field, value]) => ({
     path: `spec.hosts.machines[${index}].${field}`,
     value,

@@ -67,6 +67,7 @@ export async function createCliHarness(given: Partial<CliContext> = {}): Promise
     defaultOwner: () => 'owner',
     provider: never('provider'),
     servers: never('servers'),
+    servesHost: never('servesHost'),
     runController: never('runController'),
     runAgent: never('runAgent'),
     sharedState: never('sharedState'),

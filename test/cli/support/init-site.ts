@@ -10,6 +10,7 @@ import { clusterSpecSchema } from '../../../src/model/cluster-spec/schema.ts';
 import { specHashOf } from '../../../src/model/desired.ts';
 import type { UnreachableCause } from '../../../src/model/hosts/unreachable-cause.ts';
 import { type FileSet, type Files, filesOf, headOf, layerDigest } from '../../../src/model/installed/file-set.ts';
+import { refused } from '../../../src/model/problem.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import type { ServerEntry, Servers } from '../../../src/providers/servers.ts';
@@ -34,6 +35,10 @@ interface FakeServer {
   admits?: readonly string[];
   /** A program that it lacks. */
   missing?: string;
+  /** It has a certificate for every host. */
+  isServing?: boolean;
+  /** A release of the controller is installed there. */
+  isInstalled?: boolean;
 }
 
 export const aBareServer = (n: number, over: Partial<FakeServer> = {}): FakeServer => ({
@@ -86,6 +91,9 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
     status: {} as Partial<ClusterStatus>,
     fileSet: { sequence: 1, git: null, pushed: layerOf(files) } as FileSet,
     isPushRefused: false,
+    hasRecord: true,
+    /** The addresses of every domain. */
+    records: [] as string[],
     /** Without one, there is no terminal. */
     answers: [] as string[],
     questions: [] as string[],
@@ -119,11 +127,13 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
     ...Object.entries(world.constraints).map(
       ([name, Constraints]) => `service=${name} ${JSON.stringify({ Constraints })}`,
     ),
-    'servicesRead=yes\nrecord=owner prod',
+    'servicesRead=yes',
+    ...(world.hasRecord ? ['record=owner prod'] : []),
   ];
   const scripts: Partial<Record<ScriptName, (server: FakeServer, script: string) => readonly string[]>> = {
     report,
-    survey: ({ address, role, key, processor, missing, publicKey }) => [
+    survey: ({ address, role, key, processor, missing, publicKey, isInstalled }) => [
+      ...(isInstalled ? ['present=yes\ncurrent=0.13.0-aaaaaaaaaaaa'] : []),
       ...(publicKey ? [`present=yes\npublicKey=${publicKey}`] : []),
       ...(missing ? [`missing=${missing}`] : []),
       `user=root\nconnection=10.0.0.200 1 ${address} 22\nrole=${role}\nhostKey=${key}\nprocessor=${processor}`,
@@ -178,6 +188,12 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
   const provider: Partial<Provider> = {
     contactServers: keysAt,
     hostKeys: keysAt,
+    swarm: {
+      async init(_, machine, { addressPools }) {
+        world.changes.push(`create a swarm on ${machine} with ${addressPools}`);
+        return refused('the test ends here');
+      },
+    } satisfies Partial<Provider['swarm']> as unknown as Provider['swarm'],
     bareServers: {
       engineOffers: async () => ok({ versions: ['29.8.1'], unread: null, problem: null }),
       async installEngine(_, machine) {
@@ -191,6 +207,9 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
   const harness = await createCliHarness({
     ask: async (question) => world.answers[world.questions.push(question) - 1] ?? null,
     provider: async () => provider as Provider,
+    resolveHost: async () => world.records,
+    servesHost: async (at) =>
+      Object.values(world.servers).some(({ address, isServing }) => address === at && isServing),
     servers: async ({ spec }) => connect([...(spec.spec.hosts?.machines ?? [])]),
   });
   await put(harness.dir, 'clusters/prod.yaml', stringify(document));

@@ -61,6 +61,7 @@ export function createScreen(sim: Simulation, desk: Desk, crew: Controllers): Sc
           random,
           faults: noFaults,
         }),
+      servesHost: async () => false,
       // One of this owner runs already, or is started again by itself.
       runController: async ({ owner }) => {
         if (owner !== crew.owner()) crew.startAs(owner);
