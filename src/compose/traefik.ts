@@ -22,6 +22,30 @@ const SWARM_PROVIDER = /providers[._]swarm(?!=false)|^[ \t]+swarm:|swarmmode(?![
 export const hasTraefikLabels = ({ labels = {} }: ProjectService): boolean =>
   Object.keys(labels).some((name) => name.startsWith('traefik.')) && labels['traefik.enable'] !== 'false';
 
+const MIDDLEWARE_LABEL = /^(traefik\.\w+\.middlewares\.([^.]+)\.(\w+))/i;
+const RESTRICTING_TYPES = ['basicauth', 'digestauth', 'forwardauth', 'ipallowlist', 'ipwhitelist'];
+
+/**
+ * `restrictions`: the start of the labels of each middleware that restricts access. `external`: the middlewares that the
+ * service uses, but does not define.
+ */
+export function traefikMiddlewaresOf({ labels, deploy }: ProjectService) {
+  const all = Object.entries({ ...labels, ...deploy?.labels });
+  const defined = all.flatMap(([key]) => {
+    const [, label, name, type = ''] = MIDDLEWARE_LABEL.exec(key) ?? [];
+    return label ? { label, name, isRestriction: RESTRICTING_TYPES.includes(type.toLowerCase()) } : [];
+  });
+  const used = all
+    .flatMap(([key, value]) => (/^traefik\..+\.middlewares$/i.test(key) ? String(value ?? '').split(',') : []))
+    .map((name) => name.trim());
+  const isDefined = (reference: string): boolean =>
+    defined.some(({ name }) => name === reference.replace(/@(docker|swarm)$/, ''));
+  return {
+    restrictions: [...new Set(defined.flatMap(({ label, isRestriction }) => (isRestriction ? label : [])))],
+    external: [...new Set(used.filter((name) => name !== '' && !isDefined(name)))],
+  };
+}
+
 const bindsSocket = ({ volumes = [] }: ProjectService): boolean =>
   volumes.some(({ source }) => source?.endsWith('docker.sock'));
 
@@ -43,7 +67,7 @@ export function traefikSetupOf(project: Project, read: ReadEntry): TraefikSetup 
 }
 
 /** A built image has no telling name. */
-const isTraefik = (key: string, { image = '', command }: ProjectService): boolean =>
+export const isTraefik = (key: string, { image = '', command }: ProjectService): boolean =>
   key === 'traefik' ||
   /(^|\/)traefik([:@]|$)/.test(image) ||
   (command ?? []).some((word) => word.startsWith('--providers.'));

@@ -24,7 +24,7 @@ export const JOB_RESULTS = ['running', 'complete', 'failed'] as const;
 /** `Unknown`: the stack became healthy, but an outage kept skep from completing the watch. */
 export const DEPLOYMENT_RESULTS = ['Succeeded', 'Failed', 'RolledBack', 'Unknown'] as const;
 
-/** Host → the Docker service and the port to which its route led. */
+/** A route's host and path → the Docker service and the port to which it led. */
 const routesSchema = z.record(z.string(), z.object({ service: z.string(), port: z.int() }));
 
 const serviceChangeSchema = z.object({

@@ -42,12 +42,9 @@ export function limitedTo(target: RollbackTarget, services: readonly string[] | 
 /** Where a route leads if the target lacks its service. The host itself follows the spec. */
 export const NO_SERVICE = 'no service';
 
-/** The hosts whose checks cannot pass after a rollback of these services, or of all. */
-export const unservedHostsOf = (
-  { routes = [] }: Pick<RollbackTarget, 'routes'> = {},
-  services?: readonly string[],
-): readonly string[] =>
-  routes.flatMap(({ host, service, to }) => (to === NO_SERVICE && (services?.includes(service) ?? true) ? host : []));
+/** The routes whose checks cannot pass after a rollback of these services, or of all. */
+export const unservedRoutesOf = ({ routes = [] }: Pick<RollbackTarget, 'routes'> = {}, services?: readonly string[]) =>
+  routes.filter(({ service, to }) => to === NO_SERVICE && (services?.includes(service) ?? true));
 
 /** Null if skep refuses none of the steps. `others` are the services that can still be rolled back. */
 export function refusalOf({ steps }: Pick<RollbackTarget, 'steps'>): { why: string; others: string[] } | null {

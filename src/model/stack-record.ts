@@ -51,7 +51,7 @@ const releaseSchema = z.object({
   jobsSince: optional(z.array(z.string())),
   /** Service → its first backup since then that preceded a job. */
   backups: optional(z.record(z.string(), snapshotRefSchema)),
-  /** Host → the Docker service and the port to which its route led. */
+  /** A route's host and path → the Docker service and the port to which it led. */
   routes: optional(z.record(z.string(), z.object({ service: z.string(), port: z.int() }))),
   /** Its services that kept crashing when they were replaced. Only an operator returns them to this release. */
   crashing: optional(z.array(z.string())),

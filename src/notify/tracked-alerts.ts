@@ -101,7 +101,7 @@ function isUnknown(alert: TrackedAlert, row: Row | undefined): boolean {
   const isDown = (other: IndexProblem): boolean =>
     other.subject?.kind === subject.kind &&
     (lacksCertificate(other.reason)
-      ? routeUrlOf(other.subject.name) === subject.name
+      ? subject.name.startsWith(routeUrlOf({ host: other.subject.name }))
       : (other.reason === 'NodeDown' || other.reason === 'ServiceDown') && other.subject.name === subject.name);
   return row.staleSince !== undefined || problemsOfRow(row).some((other) => isDown(other) || delays(other, alert));
 }

@@ -1,6 +1,7 @@
 import { SKEP } from '../model/commands.ts';
 import { type ImageLabels, withImageLabels } from '../model/image-names.ts';
 import { risksOf } from '../model/rollback-risks.ts';
+import { routeNameOf } from '../model/sites/route.ts';
 import type { RollbackTarget, ServiceStep } from '../model/status/rollback-status.ts';
 
 /** What commands and the web UI show before a rollback. */
@@ -19,7 +20,7 @@ export const describeChanges = (
   labels?: ImageLabels,
 ): readonly string[] => [
   ...steps.map((step) => withImageLabels(describeStep(step), labels)),
-  ...routes.map(({ host, from, to }) => `route ${host}: ${from} → ${to}`),
+  ...routes.map(({ from, to, ...route }) => `route ${routeNameOf(route)}: ${from} → ${to}`),
 ];
 
 /** Whole sentences. */

@@ -17,7 +17,7 @@ export interface ShownSite extends Pick<HttpCheck, 'stack' | 'url' | 'responseMs
 export function shownSitesOf(status: ClusterStatus): readonly ShownSite[] {
   const { httpChecks = [], routes = [] } = status;
   const unchecked = routes.flatMap((route) =>
-    route.state === 'Configured' ? [] : { ...route, url: routeUrlOf(route.host) },
+    route.state === 'Configured' ? [] : { ...route, url: routeUrlOf(route) },
   );
   if (httpChecks.length + unchecked.length === 0) return [];
   const problems = problemsOf(status).filter(({ source }) => source === 'site');
@@ -29,7 +29,7 @@ export function shownSitesOf(status: ClusterStatus): readonly ShownSite[] {
   });
 }
 
-const hasHost = ({ url }: Pick<HttpCheck, 'url'>, host = ''): boolean => url.includes(`://${host}/`);
+const hasHost = ({ url }: Pick<HttpCheck, 'url'>, host = ''): boolean => `${url}/`.includes(`://${host}/`);
 
 export const siteBranches = (sites: readonly ShownSite[]): Branch[] =>
   sites.map(({ url, state, because, responseMs, sign, tone }) =>

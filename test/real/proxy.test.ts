@@ -49,7 +49,7 @@ async function send({ port = 443, headers, ...options }: RequestOptions = {}, bo
   return { status: response.statusCode, body: await text(response) };
 }
 
-const probe = (host = 'shop.test') => probeThrough(connect(443, PROXY), host, signal);
+const probe = (host = 'shop.test') => probeThrough(connect(443, PROXY), { host }, signal);
 
 const children: ChildProcess[] = [];
 const cdns: { stop(): void }[] = [];

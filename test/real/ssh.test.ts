@@ -112,7 +112,9 @@ it('a polled port needs one ssh process for all its connections, which still sho
   rmSync(started[0]?.find((arg) => arg.endsWith(`:${port.port}`))?.split(':')[0] ?? '');
   expect([await poll(), await poll()]).toEqual(['41', '42']);
   there.close();
-  await expect(probeThrough(await connect(), 'shop.example.com', signal)).rejects.toThrow('nothing responds at');
+  await expect(probeThrough(await connect(), { host: 'shop.example.com' }, signal)).rejects.toThrow(
+    'nothing responds at',
+  );
   expect(started).toHaveLength(3);
 });
 

@@ -81,8 +81,12 @@ export const addDeploy: AddCommand = ({ register, context, action }) => {
       'on AWS: open this published port to the internet; may be repeated',
       (port, previous: readonly number[] = []) => [...previous, parsePositive(port)],
     )
-    .option('--route <route>', 'serve a domain over HTTPS, as HOST=SERVICE:PORT; may be repeated', collect)
-    .option('--remove-route <host>', 'stop serving a domain; may be repeated', collect)
+    .option(
+      '--route <route>',
+      'serve a domain over HTTPS, as HOST[/PATH]=SERVICE:PORT, or redirect it, as HOST=OTHER_HOST; may be repeated',
+      collect,
+    )
+    .option('--remove-route <host>', 'stop serving a domain, a HOST/PATH or a redirect; may be repeated', collect)
     .option('--acme-email <address>', "order certificates from Let's Encrypt with this address, and accept its terms")
     .option('--registry-auth', "send the controller's registry login to the nodes, for private images")
     .option(

@@ -1,6 +1,7 @@
 import { Option } from 'commander';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
+import { stackRoutesOf } from '../../model/sites/route.ts';
 import { filesHashOf } from '../../model/stack.ts';
 import type { WaitTarget } from '../../operations/wait/evaluate-wait.ts';
 import { printable } from '../../report/printable.ts';
@@ -183,7 +184,7 @@ async function limitedToStack(named: NamedTarget, { stack }: Flags, paths: Paths
   if (!known.includes(stack))
     throw badInput(`cluster ${name} has no stack ${stack}. Its stacks: ${known.join(', ') || 'none'}`);
   const entry = declared.find((one) => one.name === stack);
-  const routes = (entry?.routes ?? []).map((route) => ({ ...route, service: `${stack}_${route.service}` }));
+  const routes = entry ? stackRoutesOf(entry) : [];
   const only = { stack, after: entry?.after ?? [], needsCluster: false };
   return {
     name,

@@ -23,10 +23,11 @@ export async function describeResult(plan: DeployPlan, services: readonly Servic
   const own = endpoints.filter((endpoint) =>
     ports.some(({ port }) => new RegExp(`(^|[ :])${port}(?![\\d.])`).test(endpoint)),
   );
-  const sites = routes.flatMap(({ stack, host, problem, because }) => {
-    const fault = status?.httpChecks?.find(({ url, certificateFault }) => certificateFault && url === routeUrlOf(host));
+  const sites = routes.flatMap(({ stack, problem, because, ...route }) => {
+    const url = routeUrlOf(route);
+    const fault = status?.httpChecks?.find((check) => check.certificateFault && check.url === url);
     const cause = problem ? because : fault?.because;
-    return stack === project.name ? { url: routeUrlOf(host), cause } : [];
+    return stack === project.name ? { url, cause } : [];
   });
   const working = sites.flatMap(({ url, cause }) => (cause ? [] : url)).join('  ');
   const broken = sites.flatMap(({ url, cause }) => (cause ? `${url} has a problem: ${cause}` : []));

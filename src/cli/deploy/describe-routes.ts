@@ -8,13 +8,14 @@ import { PROXY_SERVICE, routesOf, routeUrlOf } from '../../model/sites/route.ts'
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { observedServices } from '../../operations/deploy/observed-stack.ts';
+import { controllerSpecBefore, routeWarningsOf } from '../../operations/deploy/route-checks.ts';
 
 /** What `skep deploy` says about routes and their certificates. Pure. */
 
 /** The URLs of the routes whose certificates only a controller on this computer renews. */
 function locallyRenewedUrls(spec: ClusterSpec): readonly string[] {
   if (runsOnManagers(spec) || runsOnInstance(spec)) return [];
-  return routesOf(spec).flatMap(({ host, certificate }) => (certificate === undefined ? routeUrlOf(host) : []));
+  return routesOf(spec).flatMap((route) => (route.certificate === undefined ? routeUrlOf(route) : []));
 }
 
 const RESTART_EFFECT =
@@ -43,11 +44,23 @@ const describeClosedPorts = ({ stack, previous }: DeployPlan): readonly string[]
   ),
 ];
 
+/** The ports that a route has replaced so far, and that the stack publishes again. */
+const describeReopenedPorts = ({ stack, rendered }: DeployPlan, before: ClusterSpec): readonly string[] => [
+  ...new Set(
+    (before.spec.stacks?.find(({ name }) => name === stack.name)?.routes ?? []).flatMap(({ service, port }) =>
+      (rendered.file.services[service]?.ports ?? []).flatMap(({ protocol = 'tcp', target, published }) =>
+        protocol === 'tcp' && target === port && published
+          ? `Warning: port ${published} of ${service} opens now, because no route leads to it any more. Clients then reach ${service} directly, without HTTPS or a password. To keep it closed, replace its "ports" with "expose".`
+          : [],
+      ),
+    ),
+  ),
+];
+
 /** For the plan. */
 export function describeRouteChanges(plan: DeployPlan): readonly string[] {
-  const { request, spec, current, status, controller } = plan;
-  // `current` already has the routes that were edited in the local file.
-  const before = (controller.git ? null : controller.located?.document.spec) ?? current;
+  const { request, spec, status } = plan;
+  const before = controllerSpecBefore(plan);
   const lines = routeDifferences(spec, before, observedServices(status)).map(({ sign, subject, change }) =>
     sign === '~' && subject === `service ${PROXY_SERVICE}`
       ? `The proxy ${PROXY_SERVICE} restarts${change === PROXY_RESTART ? '' : ` (${change})`}. ${RESTART_EFFECT}`
@@ -57,7 +70,7 @@ export function describeRouteChanges(plan: DeployPlan): readonly string[] {
     lines.push(
       `The proxy ${PROXY_SERVICE} restarts if it is on a network that a routed service leaves. ${RESTART_EFFECT}`,
     );
-  lines.push(...describeClosedPorts(plan));
+  lines.push(...describeClosedPorts(plan), ...describeReopenedPorts(plan, before), ...routeWarningsOf(plan));
   if (!request.routes?.length || locallyRenewedUrls(spec).length === 0) return lines;
   return [
     ...lines,

@@ -1,12 +1,15 @@
 import { confirm } from '../../base/confirm.ts';
-import { CliError } from '../../base/exit.ts';
+import { badInput, CliError } from '../../base/exit.ts';
 import { managerDestination } from '../../install/managers/manager-files.ts';
 import { deliverQueuedRequests } from '../../install/managers/queued-requests.ts';
 import { routeFiles, routesIn } from '../../install/managers/routes.ts';
 import { updateRoutes } from '../../install/managers/update-routes.ts';
 import { SKEP } from '../../model/commands.ts';
+import type { CopyReport } from '../../model/installed/copy-report.ts';
 import type { Files } from '../../model/installed/file-set.ts';
+import { isNewerMinor, VERSION_PROBATION_MS } from '../../model/installed/writer-version.ts';
 import type { Paths } from '../../model/paths.ts';
+import { hasPathsOrRedirects } from '../../model/sites/route.ts';
 import { printable } from '../../report/printable.ts';
 import { differingParts } from '../../spec-files/delivery/parts/spec-parts.ts';
 import { type PushResult, pushFiles } from '../../spec-files/delivery/push.ts';
@@ -38,6 +41,15 @@ export function removalQuestion(context: CliContext): (stacks: readonly string[]
   };
 }
 
+/** During the probation of an upgrade, a copy of the record's older version can still take over. */
+function assertReadsRoutes({ cluster, located }: OpenServers, report: CopyReport | null): void {
+  const older = [report?.version, report?.writer].find((version) => version && isNewerMinor('0.13', version));
+  if (older && located.document.spec && hasPathsOrRedirects(located.document.spec))
+    throw badInput(
+      `A route with a path or a redirect needs skep 0.13, and skep ${older} can still lead ${cluster}. Upgrade the controller as docs/guides/upgrading.md describes, and wait until every manager has run the new version for ${VERSION_PROBATION_MS / 60_000} minutes. Nothing was sent.`,
+    );
+}
+
 /** Sends a cluster's files to its managers. Returns false if the managers still lack access to a server. */
 export async function push(
   opened: OpenServers,
@@ -46,7 +58,8 @@ export async function push(
   context: CliContext,
 ): Promise<boolean> {
   const { cluster } = opened;
-  const { machine } = await waitForCopy(opened, context);
+  const { machine, report } = await waitForCopy(opened, context);
+  assertReadsRoutes(opened, report);
   let failures: readonly string[] = [];
   let reminder: readonly string[] = [];
   async function extra(before: Files, sent: LocatedSpec): Promise<Files> {

@@ -3,7 +3,7 @@ import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
-import { limitedTo, risksOf, unservedHostsOf } from '../../model/rollback-risks.ts';
+import { limitedTo, risksOf, unservedRoutesOf } from '../../model/rollback-risks.ts';
 import { unpassedCheckOf } from '../../model/sites/http-check.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
@@ -180,7 +180,7 @@ async function follow(
     const isComplete = isCancel ? !rollback && state === 'Healthy' : rollback?.isComplete;
     // A rollback whose tasks are healthy is complete once its routes' checks have passed.
     const target = stack.rollbackTargets?.find((one) => one.id === rollback?.to);
-    const unserved = unservedHostsOf(target, rollback?.services).map(routeUrlOf);
+    const unserved = unservedRoutesOf(target, rollback?.services).map(routeUrlOf);
     const checks = file.status.httpChecks?.filter(({ url }) => !unserved.includes(url));
     const check = isComplete || (!isCancel && state === 'RolledBack') ? unpassedCheckOf(checks, [stack]) : undefined;
     if (check?.hasFailed) {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import type { EventSink } from '../../base/events.ts';
-import { caddyConfigOf, type ServedCertificate } from './caddy-config.ts';
+import { caddyConfigOf, onePerHost, type ServedCertificate } from './caddy-config.ts';
 import { generatePlaceholder, parseCertificate } from './certificates.ts';
 import { type NodeImageStore, pullChangedImage, unchangedImageOf, unpinnedImageOf } from './next-image.ts';
 import {
@@ -115,7 +115,7 @@ async function prepareProxy(
   const networks = plan.networks.map(({ Id }) => Id);
   const [first] = plan.networks;
   if (first && closesPorts(plan.networks)) networks.push(ownNetworkOf(state)?.Id ?? (await store.createNetwork(first)));
-  const certificates = [...plan.routes, ...(acme ? [acme.placeholder] : [])];
+  const certificates = [...onePerHost(plan.routes), ...(acme ? [acme.placeholder] : [])];
   return proxyServiceOf({ image, config, certificates, networks, isIdle: plan.isIdle, topology });
 }
 

@@ -1,4 +1,6 @@
+import { CHALLENGE_PATH } from '../../model/cluster-spec/routes-schema.ts';
 import { PROXY_HEALTH_PATH } from '../../model/sites/proxy-health.ts';
+import { type RouteAddress, routeNameOf, routeUrlOf } from '../../model/sites/route.ts';
 import { CHECK_USER_AGENT } from './probe.ts';
 
 /** Caddy's configuration. Pure. */
@@ -10,11 +12,24 @@ export interface ServedCertificate {
   readonly fingerprint: string;
 }
 
-export interface ServedRoute extends ServedCertificate {
-  readonly host: string;
+/** A route in a configuration. It has either `upstream` or `redirectTo`. */
+export interface CaddyRoute extends RouteAddress {
   /** `SERVICE:PORT` */
-  readonly upstream: string;
+  readonly upstream?: string | undefined;
+  readonly stripPath?: true | undefined;
+  /** A host. */
+  readonly redirectTo?: string | undefined;
 }
+
+export type ServedRoute = CaddyRoute & ServedCertificate;
+
+/** What the route does with a request. Two routes with the same name and target are the same. */
+export const targetOf = ({ path, upstream, stripPath, redirectTo }: CaddyRoute): string =>
+  redirectTo === undefined ? `${upstream}${stripPath ? ` without ${path}` : ''}` : routeUrlOf({ host: redirectTo });
+
+/** One route of each host, for what a host has only once. */
+export const onePerHost = <T extends RouteAddress>(routes: readonly T[]): readonly T[] =>
+  routes.filter(({ host }, index) => routes.findIndex((other) => other.host === host) === index);
 
 export interface CaddyInputs {
   readonly routes: readonly ServedRoute[];
@@ -28,7 +43,6 @@ export interface CaddyInputs {
   readonly shutdown: { readonly drainS: number; readonly graceS: number };
 }
 
-export const CHALLENGE_PATH = '/.well-known/acme-challenge/';
 export const PORTS = { http: 80, https: 443 } as const;
 
 /** How long a request waits for a service that accepts no connection. A check must get its 502 before it times out. */
@@ -48,6 +62,10 @@ const KEEP_ALIVE = {
   never: { enabled: false },
 } as const;
 
+/** Browsers cache a permanent redirect forever by default, and would then loop once two names are swapped. */
+const REDIRECT_CACHE = 'max-age=3600';
+const REQUEST_URI = '{http.request.uri}';
+
 const respond = (status: number, fields: object = {}) => [
   { handler: 'static_response', status_code: status, ...fields },
 ];
@@ -63,17 +81,22 @@ export function caddyConfigOf({ routes, acme, trustedProxies, shutdown }: CaddyI
     }),
   };
   const challenges = acme ? [challenge] : [];
+  const hosts = onePerHost(routes);
   const redirect = {
-    match: [{ host: routes.map(({ host }) => host) }],
+    match: [{ host: hosts.map(({ host }) => host) }],
     handle: respond(308, { headers: { Location: ['https://{http.request.host}{http.request.uri}'] } }),
   };
   const clientHeaders = clientHeaderRoutes(trustedProxies);
-  const sites = routes.flatMap((route) => [
-    // A check on an open connection could reach a task that is being replaced.
-    proxyRoute(route, trustedProxies, HOLD.check, KEEP_ALIVE.never, { header: { 'User-Agent': [CHECK_USER_AGENT] } }),
-    proxyRoute(route, trustedProxies, HOLD.client, KEEP_ALIVE.reused, REPEATABLE),
-    proxyRoute(route, trustedProxies, HOLD.client, KEEP_ALIVE.never),
-  ]);
+  const longestPathFirst = routes.toSorted((a, b) => (b.path?.length ?? 0) - (a.path?.length ?? 0));
+  const sites = longestPathFirst.flatMap((route): readonly object[] => {
+    if (route.redirectTo !== undefined) return [redirectRoute(route)];
+    return [
+      // A check on an open connection could reach a task that is being replaced.
+      proxyRoute(route, trustedProxies, HOLD.check, KEEP_ALIVE.never, { header: { 'User-Agent': [CHECK_USER_AGENT] } }),
+      proxyRoute(route, trustedProxies, HOLD.client, KEEP_ALIVE.reused, REPEATABLE),
+      proxyRoute(route, trustedProxies, HOLD.client, KEEP_ALIVE.never),
+    ];
+  });
   const terminatedInFront = {
     match: [{ remote_ip: { ranges: trustedProxies }, header: { 'X-Forwarded-Proto': ['https'] } }],
     handle: subroute([...clientHeaders, ...sites]),
@@ -100,11 +123,11 @@ export function caddyConfigOf({ routes, acme, trustedProxies, shutdown }: CaddyI
     // skep 0.8, which leads again after a downgrade, fails on a route here whose matcher has no host.
     routes: [{ handle: subroute([...challenges, ...clientHeaders]) }, ...sites, { handle: respond(404) }],
     tls_connection_policies: [
-      ...routes.map((route) => ({ match: { sni: [route.host] }, ...selecting(route) })),
+      ...hosts.map((route) => ({ match: { sni: [route.host] }, ...selecting(route) })),
       ...placeholders.map(selecting),
     ],
   };
-  const files = [...routes, ...placeholders].map(({ secret, fingerprint }) => {
+  const files = [...hosts, ...placeholders].map(({ secret, fingerprint }) => {
     const path = `/run/secrets/${secret.name}`;
     return { certificate: path, key: path, tags: [fingerprint] };
   });
@@ -137,16 +160,24 @@ function clientHeaderRoutes(trustedProxies: readonly string[]) {
   return [{ handle: setClient('{http.request.remote.host}') }, ...(trustedProxies.length > 0 ? [trusted] : [])];
 }
 
+const redirectRoute = ({ host, redirectTo }: CaddyRoute) => ({
+  match: [{ host: [host] }],
+  handle: respond(308, {
+    headers: { Location: [`https://${redirectTo}${REQUEST_URI}`], 'Cache-Control': [REDIRECT_CACHE] },
+  }),
+});
+
 /** A request is held only while connection attempts fail, because the service may have received anything else. */
 const proxyRoute = (
-  { host, upstream }: ServedRoute,
+  { host, path, stripPath, upstream }: CaddyRoute,
   trusted: readonly string[],
   hold: string,
   keepAlive: object,
   match = {},
 ) => ({
-  match: [{ host: [host], ...match }],
+  match: [{ host: [host], ...(path && { path: [path, `${path}/*`] }), ...match }],
   handle: [
+    ...(stripPath ? [{ handler: 'rewrite', strip_path_prefix: path }] : []),
     {
       handler: 'reverse_proxy',
       upstreams: [{ dial: upstream }],
@@ -158,20 +189,37 @@ const proxyRoute = (
   ],
 });
 
+/** The fields that `readCaddyConfig` reads. */
+interface WrittenRoute {
+  readonly match?: readonly { readonly host?: readonly string[]; readonly path?: readonly string[] }[];
+  readonly handle?: readonly {
+    readonly upstreams?: readonly { readonly dial: string }[];
+    readonly trusted_proxies?: readonly string[];
+    readonly strip_path_prefix?: string;
+    readonly headers?: { readonly Location?: readonly string[] };
+  }[];
+}
+
+function parseRoute({ match: [matcher] = [], handle = [] }: WrittenRoute): readonly CaddyRoute[] {
+  const [host, path] = [matcher?.host?.[0], matcher?.path?.[0]];
+  const upstream = handle.at(-1)?.upstreams?.[0]?.dial;
+  const redirectTo = handle[0]?.headers?.Location?.[0]?.slice('https://'.length, -REQUEST_URI.length);
+  if (host && upstream) return [{ host, path, upstream, stripPath: handle[0]?.strip_path_prefix ? true : undefined }];
+  return host && redirectTo ? [{ host, redirectTo }] : [];
+}
+
 /** The settings in a configuration that this or an earlier version of skep wrote. */
 export function readCaddyConfig(text = '{}') {
   const { servers, shutdown_delay: drain = '0s' } = JSON.parse(text).apps?.http ?? {};
-  const routes: readonly Partial<ReturnType<typeof proxyRoute>>[] = servers?.https?.routes ?? [];
-  const proxied = routes.flatMap(({ match, handle: [handler] = [] }) => {
-    const host = match?.[0]?.host?.[0];
-    const upstream = handler?.upstreams?.[0]?.dial;
-    return host && upstream ? { host, upstream, trustedProxies: handler?.trusted_proxies } : [];
-  });
+  const written: readonly WrittenRoute[] = servers?.https?.routes ?? [];
+  const routes = written.flatMap(parseRoute).map((route) => [routeNameOf(route), route] as const);
+  const reverseProxy = written.flatMap(({ handle = [] }) => handle).find(({ upstreams }) => upstreams);
   return {
-    /** By host. */
-    upstreams: new Map(proxied.map(({ host, upstream }) => [host, upstream])) as ReadonlyMap<string, string>,
-    trustedProxies: proxied[0]?.trustedProxies ?? [],
+    /** By name. */
+    routes: new Map(routes) as ReadonlyMap<string, CaddyRoute>,
+    /** Undefined if no route leads to a service. */
+    trustedProxies: reverseProxy && (reverseProxy.trusted_proxies ?? []),
     drains: drain !== '0s',
-    answersChallengesOverTls: JSON.stringify(routes).includes('acme-challenge'),
+    answersChallengesOverTls: JSON.stringify(written).includes('acme-challenge'),
   };
 }

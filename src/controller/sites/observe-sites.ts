@@ -7,10 +7,12 @@ import { isSimulated } from '../../model/provider-traits.ts';
 import { withdrawnVersionsOf, withRestoredRoutes } from '../../model/sites/restored-routes.ts';
 import {
   isBehindPendingRoute,
+  isSameRoute,
   lacksCertificate,
   PROXY_SERVICE,
   type Route,
   type RouteStatus,
+  routeNameOf,
   routesOf,
   routeUrlOf,
 } from '../../model/sites/route.ts';
@@ -45,8 +47,8 @@ export function observeSites(
   const targets = [
     ...(ref && !ref.isGoing && (isReal || simulatedProbe) ? declaredChecksOf(ref.spec, simulatedProbe) : []),
     ...(ref ? routesOf(ref.spec) : []).flatMap((route) =>
-      provider && routes.some((status) => status.host === route.host && isChecked(status, previous?.status))
-        ? routeCheck(route, proxyProbe(cluster, route.host, proxyMachinesOf(observed, previous), provider))
+      provider && routes.some((status) => isSameRoute(status, route) && isChecked(status, previous?.status))
+        ? routeCheck(route, proxyProbe(cluster, route, proxyMachinesOf(observed, previous), provider))
         : [],
     ),
   ].map((target) => ({ ...target, isProvisional: isBehindPendingRoute(target, routes) }));
@@ -60,18 +62,18 @@ export function observeSites(
  */
 export function isChecked(route: RouteStatus, previous: Pick<ClusterStatus, 'httpChecks'> = {}): boolean {
   if (route.state === 'Configured') return true;
-  const wasChecked = previous.httpChecks?.some((check) => check.route && check.url === routeUrlOf(route.host));
+  const wasChecked = previous.httpChecks?.some((check) => check.route && check.url === routeUrlOf(route));
   return wasChecked === true && !lacksCertificate(route.problem);
 }
 
 /** The application may well refuse a request for `/` without a login. */
-const routeCheck = ({ stack, host, service, port }: Route, probe: Probe): CheckTarget => ({
-  stack,
-  url: routeUrlOf(host),
+const routeCheck = (route: Route, probe: Probe): CheckTarget => ({
+  stack: route.stack,
+  url: routeUrlOf(route),
   route: true,
-  key: `route ${stack} ${host}`,
+  key: `route ${route.stack} ${routeNameOf(route)}`,
   probe,
-  upstream: `${service}:${port}`,
+  upstream: `${route.service}:${route.port}`,
   rejects: (status) => (status < 500 ? null : ''),
 });
 
@@ -98,7 +100,7 @@ function activeMachinesOf({ infrastructure, swarm }: Observed): readonly Machine
 }
 
 /** Asks the nodes in turn. One whose proxy is restarting is no outage, so the next one is asked. */
-function proxyProbe(cluster: ClusterName, host: string, machines: readonly MachineId[], provider: Provider): Probe {
+function proxyProbe(cluster: ClusterName, route: Route, machines: readonly MachineId[], provider: Provider): Probe {
   let turn = 0;
   return async (signal) => {
     let failure: unknown = new Error('skep sees no node on which the proxy runs');
@@ -111,7 +113,7 @@ function proxyProbe(cluster: ClusterName, host: string, machines: readonly Machi
         signal,
       );
       try {
-        if (socket.ok) return await probeThrough(socket.value, host, signal);
+        if (socket.ok) return await probeThrough(socket.value, route, signal);
         failure = new Error(describeProblem(socket.problem));
       } catch (error) {
         failure = error;

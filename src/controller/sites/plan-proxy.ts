@@ -1,8 +1,15 @@
 import { proxyPortConflictOf } from '../../model/sites/proxy-ports.ts';
-import { PROXY_KIND, PROXY_SERVICE, type Route } from '../../model/sites/route.ts';
+import {
+  PROXY_KIND,
+  PROXY_SERVICE,
+  type Route,
+  routeNameOf,
+  routeServing,
+  routeUrlOf,
+} from '../../model/sites/route.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import { readCaddyConfig, type ServedRoute } from './caddy-config.ts';
+import { type CaddyRoute, readCaddyConfig, type ServedRoute } from './caddy-config.ts';
 import { ORDER_HISTORY_MS } from './order-schedule.ts';
 import {
   objectsOf,
@@ -72,12 +79,12 @@ const configIn = (spec: unknown, state: ProxyState): StoredObject<'config'> | un
 
 export const currentConfigOf = (state: ProxyState) => configIn(proxyOf(state)?.Spec, state);
 
-/** Host → upstream, for each version of the proxy that a node may run. */
-export function runningUpstreamsOf(state: ProxyState, now: number): readonly ReadonlyMap<string, string>[] {
+/** The routes by name, for each version of the proxy that a node may run. */
+export function runningRoutesOf(state: ProxyState, now: number): readonly ReadonlyMap<string, CaddyRoute>[] {
   const proxy = proxyOf(state);
   const isMixed = proxy && (isUpdating(proxy, now) || isPaused(proxy));
   const specs = [proxy?.Spec, ...(isMixed ? [proxy.PreviousSpec] : [])];
-  return specs.map((spec) => readCaddyConfig(configIn(spec, state)?.data).upstreams);
+  return specs.map((spec) => readCaddyConfig(configIn(spec, state)?.data).routes);
 }
 
 /** A challenge may arrive at any node, so no order starts while one is restarting. */
@@ -120,7 +127,7 @@ export function networksOf({ services, networks }: ProxyState, service: string):
   return networks.filter(({ Id }) => live.Spec.TaskTemplate.Networks?.some(({ Target }) => Target === Id));
 }
 
-export const upstreamNetworksOf = (state: ProxyState, { upstream }: ServedRoute): readonly ProxyApiNetwork[] =>
+export const upstreamNetworksOf = (state: ProxyState, { upstream = '' }: CaddyRoute): readonly ProxyApiNetwork[] =>
   networksOf(state, upstream.replace(/:\d+$/, '')) ?? [];
 
 /** Docker publishes no port of a container that has only internal networks (moby/moby#44986). */
@@ -134,6 +141,30 @@ export const ownNetworkOf = ({ networks }: ProxyState): ProxyApiNetwork | undefi
 export type PlannedRoute = Route & { readonly wanted: WantedCertificate };
 export type ProxyPlan = ReturnType<typeof planProxy>;
 
+export const declaredRouteOf = ({ host, path, service, port, stripPath, redirectTo }: Route): CaddyRoute =>
+  redirectTo === undefined ? { host, path, upstream: `${service}:${port}`, stripPath } : { host, redirectTo };
+
+/** The routes that have a certificate. A request that is served now stays with its target until the new one can serve it. */
+function servedRoutesOf(state: ProxyState, routes: readonly PlannedRoute[]): readonly ServedRoute[] {
+  const current = readCaddyConfig(currentConfigOf(state)?.data).routes;
+  function choose(route: PlannedRoute, isReady: boolean): readonly ServedRoute[] {
+    const certificate = certificateOf(state, route.host, route.wanted);
+    const serving = isReady ? undefined : routeServing(routeUrlOf(route), [...current.values()]);
+    // A new path would take requests from the route that serves them now.
+    if (!certificate || (serving && serving.path !== route.path)) return [];
+    return [{ ...(serving ?? declaredRouteOf(route)), secret: certificate, fingerprint: certificate.fingerprint }];
+  }
+  // The release that changes the service or the port may never run.
+  const proxied = routes.flatMap((route) =>
+    route.redirectTo === undefined ? choose(route, networksOf(state, route.service) !== null && !route.isFrozen) : [],
+  );
+  const isProxied = (host: string): boolean => proxied.some((one) => routeNameOf(one) === host && one.upstream);
+  const redirects = routes.flatMap((route) =>
+    route.redirectTo === undefined ? [] : choose(route, isProxied(route.redirectTo)),
+  );
+  return [...proxied, ...redirects].sort((a, b) => (routeNameOf(a) < routeNameOf(b) ? -1 : 1));
+}
+
 /**
  * The proxy joins one network of each routed service. A shared network would mix the short names of different stacks.
  * It prefers a network that is not internal, because the database is usually on the internal one.
@@ -143,23 +174,17 @@ export function planProxy(state: ProxyState, routes: readonly PlannedRoute[]) {
   const rankOf = (network: ProxyApiNetwork): number =>
     (network.Internal ? 2 : 0) + (attached.includes(network) ? 0 : 1);
   const byId = (a: ProxyApiNetwork, b: ProxyApiNetwork): number => (a.Id < b.Id ? -1 : 1);
-  const { upstreams } = readCaddyConfig(currentConfigOf(state)?.data);
-  const served: ServedRoute[] = [];
-  for (const { host, service, port, wanted, isFrozen } of [...routes].sort((a, b) => (a.host < b.host ? -1 : 1))) {
-    const certificate = certificateOf(state, host, wanted);
-    if (!certificate) continue;
-    // The release that changes the service or the port may never run, so the site stays where it is served now.
-    const upstream =
-      (networksOf(state, service) && !isFrozen ? undefined : upstreams.get(host)) ?? `${service}:${port}`;
-    served.push({ host, upstream, secret: certificate, fingerprint: certificate.fingerprint });
-  }
+  const served = servedRoutesOf(state, routes);
   const networks = served.flatMap(
     (route) => upstreamNetworksOf(state, route).toSorted((a, b) => rankOf(a) - rankOf(b) || byId(a, b))[0] ?? [],
   );
   return {
-    routes: served as readonly ServedRoute[],
+    routes: served,
     networks: [...new Set(networks)].sort(byId),
-    isIdle: proxyOf(state) !== undefined && upstreams.size === 0 && served.length > 0,
+    isIdle:
+      proxyOf(state) !== undefined &&
+      readCaddyConfig(currentConfigOf(state)?.data).routes.size === 0 &&
+      served.length > 0,
   };
 }
 

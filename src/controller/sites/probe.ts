@@ -2,9 +2,10 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import type { Duplex } from 'node:stream';
-import { connect, TLSSocket } from 'node:tls';
+import { connect, createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import { proxyFor } from '../../base/http/proxy.ts';
 import { sendRequest } from '../../base/http/request.ts';
+import type { RouteAddress } from '../../model/sites/route.ts';
 
 /** The requests of HTTP checks. They never report a response's body. */
 
@@ -36,11 +37,20 @@ export async function probeUrl(url: URL, signal: AbortSignal): Promise<ProbeResp
   return response;
 }
 
-/** Requests `https://HOST/` over a connection to the cluster's own proxy, whose certificate may come from a private authority. */
-export async function probeThrough(socket: Duplex, host: string, signal: AbortSignal): Promise<ProbeResponse> {
-  const createConnection = () => connect({ socket, servername: host, rejectUnauthorized: false });
+/** Creating a context takes a fifth of a check's CPU time. It holds no session, so each check still gets the certificate. */
+let secureContext: SecureContext | undefined;
+
+/** Requests the route's URL over a connection to the cluster's own proxy, whose certificate may come from a private authority. */
+export async function probeThrough(
+  socket: Duplex,
+  { host, path = '/' }: RouteAddress,
+  signal: AbortSignal,
+): Promise<ProbeResponse> {
+  // The issuer is not verified, so the context needs no root certificates.
+  secureContext ??= createSecureContext({ ca: [] });
+  const createConnection = () => connect({ socket, servername: host, secureContext, rejectUnauthorized: false });
   try {
-    const sent = request({ host, headers: { ...HEADERS, host }, signal, createConnection }).end();
+    const sent = request({ host, path, headers: { ...HEADERS, host }, signal, createConnection }).end();
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
     const certificate = (response.socket as TLSSocket).getPeerX509Certificate();
     const served = certificate && {

@@ -124,11 +124,15 @@ export type ProxyStore = ReturnType<typeof createProxyStore>;
 export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal: AbortSignal) {
   const get = <T>(path: string, filters?: object) =>
     engine.call<T>({ method: 'GET', path, ...(filters && { query: { filters } }) }, signal);
+  let writeCount = 0;
   async function write<T>(call: Parameters<Engine['call']>[0]): Promise<T> {
+    writeCount += 1;
     if (!mayWrite()) throw new Error('this controller is no longer the leader');
     return engine.call<T>(call, signal);
   }
   return {
+    /** Includes the writes that failed, because they may have taken effect. */
+    writeCount: (): number => writeCount,
     async read(): Promise<ProxyState> {
       const own = { label: [`${LABEL.kind}=${PROXY_KIND.object}`] };
       const [services, networks, ...lists] = await Promise.all([

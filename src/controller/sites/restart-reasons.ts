@@ -1,5 +1,5 @@
-import { PROXY_SERVICE } from '../../model/sites/route.ts';
-import { readCaddyConfig } from './caddy-config.ts';
+import { PROXY_SERVICE, routeNameOf } from '../../model/sites/route.ts';
+import { readCaddyConfig, targetOf } from './caddy-config.ts';
 import { renewalTimeOf } from './order-schedule.ts';
 import {
   closesPorts,
@@ -59,21 +59,24 @@ export function restartReasonsOf(
   const routeReasons = plan.routes.map((route) => {
     const { host, upstream, secret } = route;
     const served = servedCertificateOf(state, host);
+    const name = routeNameOf(route);
+    const current = config.routes.get(name);
     // The network of a service that does not exist yet would interrupt the other sites a second time.
-    const awaitsService = config.upstreams.size > 0 && upstreamNetworksOf(state, route).length === 0;
-    if (!served || !config.upstreams.has(host)) return !awaitsService && edit(`${host} was added`);
-    if (config.upstreams.get(host) !== upstream) return `${host} now leads to ${upstream}`;
+    const awaitsService =
+      config.routes.size > 0 && upstream !== undefined && upstreamNetworksOf(state, route).length === 0;
+    if (!served || !current) return !awaitsService && edit(`${name} was added`);
+    if (targetOf(current) !== targetOf(route)) return `${name} now leads to ${targetOf(route)}`;
     const next = objectsOf(state, 'certificate').find(({ id }) => id === secret.id);
     const isRenewal = served.issuer !== null && served.issuer === next?.issuer;
     const canWait = isRenewal && !inputs.isWindowOpen && now < renewalTimeOf(served, 'urgent');
     return served.id !== secret.id && !canWait && `${host} has a new certificate`;
   });
-  const removed = [...config.upstreams.keys()].filter((host) => !plan.routes.some((route) => route.host === host));
+  const removed = [...config.routes.keys()].filter((name) => !plan.routes.some((route) => routeNameOf(route) === name));
   const reasons = [
     ...routeReasons,
-    ...removed.map((host) => edit(`${host} was removed`)),
+    ...removed.map((name) => edit(`${name} was removed`)),
     inputs.thumbprint !== null && !text.includes(inputs.thumbprint) && 'the ACME account is new',
-    plan.routes.length > 0 &&
+    config.trustedProxies !== undefined &&
       String(config.trustedProxies) !== String(inputs.trustedProxies) &&
       edit('the trusted proxies changed'),
     closesPorts(attached) && 'it has only internal networks, so its ports are closed',

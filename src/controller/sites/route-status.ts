@@ -1,15 +1,24 @@
 import { type Advice, diagnosed, storedDiagnosis } from '../../model/diagnosis.ts';
 import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
 import { CERTIFICATE_WARNING_MS } from '../../model/sites/http-check.ts';
-import { PROXY_SERVICE, type Route, type RouteStatus } from '../../model/sites/route.ts';
+import {
+  PROXY_SERVICE,
+  pendingStatusOf,
+  type Route,
+  type RouteStatus,
+  routeNameOf,
+  statusFieldsOf,
+} from '../../model/sites/route.ts';
+import { type CaddyRoute, targetOf } from './caddy-config.ts';
 import type { Delay } from './ensure-certificate.ts';
 import {
   certificateOf,
+  declaredRouteOf,
   isPaused,
   networksOf,
   type PlannedRoute,
   proxyOf,
-  runningUpstreamsOf,
+  runningRoutesOf,
   servedCertificateOf,
 } from './plan-proxy.ts';
 import type { ProxyState, StoredObject } from './proxy-store.ts';
@@ -19,16 +28,8 @@ import type { ProxyState, StoredObject } from './proxy-store.ts';
 /** A route, and why it lacks the certificate that it should have. */
 export type RouteWork = PlannedRoute & { readonly delay?: Delay | undefined };
 
-const namesOf = ({ stack, host, service, port }: Route) => ({ stack, host, service, port });
-
-export const pending = (route: Route, because: string): RouteStatus => ({
-  ...namesOf(route),
-  state: 'Pending',
-  because,
-});
-
 export const refused = (route: Route, cause: string, advice?: Advice): RouteStatus => ({
-  ...namesOf(route),
+  ...statusFieldsOf(route),
   state: 'Failed',
   problem: 'RouteRefused',
   ...storedDiagnosis(diagnosed(cause, advice)),
@@ -36,14 +37,14 @@ export const refused = (route: Route, cause: string, advice?: Advice): RouteStat
 
 /** @param isSettled whether the proxy has every change that may restart it now */
 export function statusOf(route: RouteWork, state: ProxyState, isSettled: boolean, now: number): RouteStatus {
-  const { host, service, port, wanted, delay } = route;
-  const names = namesOf(route);
-  if (networksOf(state, service)?.length === 0)
+  const { host, service, redirectTo, wanted, delay } = route;
+  const names = statusFieldsOf(route);
+  if (redirectTo === undefined && networksOf(state, service)?.length === 0)
     return refused(route, `${service} is on no overlay network, so the proxy cannot reach it`);
   const certificate = certificateOf(state, host, wanted);
   if (!certificate) {
     const because = delay?.message ?? 'waiting for a certificate';
-    if (!delay?.fault) return pending(route, because);
+    if (!delay?.fault) return pendingStatusOf(route, because);
     return {
       ...names,
       state: 'Failed',
@@ -59,17 +60,20 @@ export function statusOf(route: RouteWork, state: ProxyState, isSettled: boolean
       route,
       `the update of ${PROXY_SERVICE} stopped because a task failed; it continues once that task runs`,
     );
-  if (networksOf(state, service) === null)
-    return { ...pending(route, `${service} is not deployed`), certificateExpiresAt };
-  const upstreams = runningUpstreamsOf(state, now).map((running) => running.get(host));
-  const isSwitched = (upstream: string | undefined): boolean => upstream === `${service}:${port}`;
-  if (!upstreams.every(isSwitched)) {
-    const [current] = upstreams;
+  if (redirectTo === undefined && networksOf(state, service) === null)
+    return { ...pendingStatusOf(route, `${service} is not deployed`), certificateExpiresAt };
+  const running = runningRoutesOf(state, now).map((routes) => routes.get(routeNameOf(route)));
+  const isSwitched = (one: CaddyRoute | undefined): boolean =>
+    one !== undefined && targetOf(one) === targetOf(declaredRouteOf(route));
+  if (!running.every(isSwitched)) {
+    const [current] = running;
+    const kept = current && !isSwitched(current) && `it leads to ${targetOf(current)} until`;
+    // The host to which it redirects may never get a certificate, which must not delay a deployment.
+    if (kept && redirectTo !== undefined && isSettled)
+      return { ...names, state: 'Configured', because: `${kept} ${redirectTo} is served`, certificateExpiresAt };
     const because =
-      route.isFrozen && current !== undefined && !isSwitched(current)
-        ? `it leads to ${current} until ${service} runs the stack's current files`
-        : 'the proxy is restarting with it';
-    return { ...pending(route, because), certificateExpiresAt };
+      kept && route.isFrozen ? `${kept} ${service} runs the stack's current files` : 'the proxy is restarting with it';
+    return { ...pendingStatusOf(route, because), certificateExpiresAt };
   }
   const waiting = `its renewed certificate is served from the next maintenance window on`;
   const verdict = served === certificate ? certificateVerdict(served, delay, now) : { because: waiting };

@@ -10,12 +10,16 @@ import type { RetryIntent } from '../../model/retry.ts';
 import { diagnose } from '../../model/service/diagnosis.ts';
 import { proxyPortConflictOf } from '../../model/sites/proxy-ports.ts';
 import {
+  isSameRoute,
   PROXY_KIND,
   PROXY_PORTS,
   PROXY_SERVICE,
+  pendingStatusOf,
   type Route,
   type RouteStatus,
+  routeNameOf,
   routesOf,
+  statusAmong,
 } from '../../model/sites/route.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -70,7 +74,7 @@ type ProxyHealth = Pick<SyncDeps, 'runsEverywhere' | 'isProxyUp' | 'proxyFailure
 
 interface ClusterRoutes {
   statuses: readonly RouteStatus[];
-  /** The hosts that the proxy may serve. Omitted before the first pass. */
+  /** The names of the routes that the proxy may serve. Omitted before the first pass. */
   served?: readonly string[];
   /** `spec.https` in that pass. */
   settings?: string;
@@ -189,7 +193,7 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
       const lasting = before.filter(
         ({ host, problem }) => postponed.includes(host) && problem && problem !== 'RouteRefused',
       );
-      const statuses = routes.map((route) => lasting.find(({ host }) => host === route.host) ?? route);
+      const statuses = routes.map((route) => lasting.find((other) => isSameRoute(other, route)) ?? route);
       Object.assign(state, { statuses, served, settings: settingsOf(spec), nextAt, failures: 0 });
     } catch (error) {
       state.nextAt = clock.now() + RETRY_MS;
@@ -234,9 +238,18 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
       });
       if (swarm && !swarm.services.some(({ name }) => name === PROXY_SERVICE)) return declared;
       const removed = previous
-        .filter(({ host }) => !declared.some((route) => route.host === host) && (served?.includes(host) ?? true))
+        .filter(
+          (old) => !declared.some((route) => isSameRoute(route, old)) && (served?.includes(routeNameOf(old)) ?? true),
+        )
         .map(
-          ({ stack, host, service }): RouteStatus => ({ stack, host, service, state: 'Pending', because: REMOVING }),
+          ({ stack, host, path, service }): RouteStatus => ({
+            stack,
+            host,
+            ...(path && { path }),
+            service,
+            state: 'Pending',
+            because: REMOVING,
+          }),
         );
       return [...declared, ...removed];
     },
@@ -290,12 +303,8 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
   };
 }
 
-function statusIn(statuses: readonly RouteStatus[], { stack, host, service, port }: Route): RouteStatus {
-  const known = statuses.find(
-    (status) => status.host === host && status.service === service && (status.port ?? port) === port,
-  );
-  return known ?? { stack, host, service, port, state: 'Pending', because: 'waiting for the cluster' };
-}
+const statusIn = (statuses: readonly RouteStatus[], route: Route): RouteStatus =>
+  statusAmong(statuses, route) ?? pendingStatusOf(route, 'waiting for the cluster');
 
 /** Until Docker has completed the update of a service, its old tasks may serve, or a rollback may bring them back. */
 function runsCurrentFiles({ stack, service }: Route, { stacks, swarm, withdrawn = [] }: SyncRequest): boolean {

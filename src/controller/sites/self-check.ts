@@ -6,8 +6,8 @@ import { get as getOverTls } from 'node:https';
 import { isIPv6 } from 'node:net';
 import type { Clock } from '../../base/clock.ts';
 import { RequestTimeoutError, withTimeout } from '../../base/limit.ts';
+import { CHALLENGE_PATH } from '../../model/cluster-spec/routes-schema.ts';
 import { type NextStep, safestFirst } from '../../model/diagnosis.ts';
-import { CHALLENGE_PATH } from './caddy-config.ts';
 import { CHECK_USER_AGENT, describeRequestError, startOfBody } from './probe.ts';
 
 /** Does what the authority will do, because its failed validations count against a rate limit and skep's do not. */

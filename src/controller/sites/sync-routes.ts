@@ -1,8 +1,9 @@
 import { mapLimit } from '../../base/concurrency.ts';
 import type { Result } from '../../base/result.ts';
 import { type AcmeSettings, LETS_ENCRYPT } from '../../model/cluster-spec/routes-schema.ts';
-import { PROXY_SERVICE, type Route, type RouteStatus } from '../../model/sites/route.ts';
+import { PROXY_SERVICE, pendingStatusOf, type Route, type RouteStatus } from '../../model/sites/route.ts';
 import { type ApplyDeps, applyProxy, removeProxy } from './apply-proxy.ts';
+import { onePerHost } from './caddy-config.ts';
 import { generateKey, parseCertificate, thumbprintOf } from './certificates.ts';
 import { type Delay, ensureCertificate, type OrderDeps } from './ensure-certificate.ts';
 import { renewalTimeOf } from './order-schedule.ts';
@@ -13,10 +14,10 @@ import {
   isPaused,
   isWanted,
   proxyOf,
-  runningUpstreamsOf,
+  runningRoutesOf,
 } from './plan-proxy.ts';
 import { objectsOf, type ProxyState } from './proxy-store.ts';
-import { pending, type RouteWork, refused, statusOf } from './route-status.ts';
+import { type RouteWork, refused, statusOf } from './route-status.ts';
 import type { Obstacle } from './self-check.ts';
 
 /**
@@ -41,7 +42,7 @@ export interface RouteSyncResult {
   readonly routes: readonly RouteStatus[];
   /** The hosts whose order had to wait for the proxy, so that this pass learned nothing about their problems. */
   readonly postponed?: readonly string[];
-  /** The hosts that the proxy may serve on some node, including those of removed routes. */
+  /** The names of the routes that the proxy may serve on some node, including removed ones. */
   readonly served: readonly string[];
   /** When the next pass has something to do, in ms since the epoch. */
   readonly nextAt: number;
@@ -50,11 +51,14 @@ export interface RouteSyncResult {
 const MAX_PARALLEL_ORDERS = 4;
 const AWAITING_PROXY = 'waiting until the proxy runs on every node';
 const POLL_MS = 5_000;
+/** A pass that has neither written nor waited for longer than this does not read the swarm again. */
+const MAX_STATE_AGE_MS = 250;
 const NEVER = Number.POSITIVE_INFINITY;
 
 export async function syncRoutes(deps: SyncDeps, signal: AbortSignal): Promise<RouteSyncResult> {
   const { store, clock } = deps;
   const first = await store.read();
+  const [readAt, writes] = [clock.monotonic(), store.writeCount()];
   if (deps.routes.length === 0) {
     await removeProxy(first, deps);
     return { routes: [], served: [], nextAt: NEVER };
@@ -65,20 +69,24 @@ export async function syncRoutes(deps: SyncDeps, signal: AbortSignal): Promise<R
     const isTemporary = deps.stacks.includes(conflict.stack ?? '');
     const verdictOf = (route: Route): RouteStatus =>
       isTemporary
-        ? pending(route, conflict.because)
+        ? pendingStatusOf(route, conflict.because)
         : refused(route, conflict.because, 'change that service, or remove the routes');
     return { routes: deps.routes.map(verdictOf), served: [], nextAt: NEVER };
   }
 
   const key = await accountKeyOf(first, deps);
-  const routes = await mapLimit(deps.routes, 1, (route) => storeOwnCertificate(route, first, deps));
-  const ordered = key === null ? routes : await orderDueCertificates(routes, first, key, deps, signal);
+  const stored = await mapLimit(onePerHost(deps.routes), 1, (route) => storeOwnCertificate(route, first, deps));
+  const hosts = key === null ? stored : await orderDueCertificates(stored, first, key, deps, signal);
+  const ordered = hosts.flatMap(({ host, wanted, delay }) =>
+    deps.routes.flatMap((route): RouteWork[] => (route.host === host ? [{ ...route, wanted, delay }] : [])),
+  );
   // The orders come first, so that one restart of the proxy brings all new certificates.
-  const state = await store.read();
+  const isCurrent = store.writeCount() === writes && clock.monotonic() - readAt <= MAX_STATE_AGE_MS;
+  const state = isCurrent ? first : await store.read();
   const progress = await applyProxy(state, ordered, key === null ? null : thumbprintOf(key), deps);
   const isSettled = progress === 'settled';
   const proxy = proxyOf(state);
-  const served = runningUpstreamsOf(state, clock.now()).flatMap((upstreams) => [...upstreams.keys()]);
+  const served = runningRoutesOf(state, clock.now()).flatMap((running) => [...running.keys()]);
   // During an update, the failure may be that of the version that is being replaced.
   const isBroken = progress !== 'updating' && (!deps.isProxyUp || (proxy && isPaused(proxy)));
   if (isBroken && deps.proxyFailure !== undefined) {

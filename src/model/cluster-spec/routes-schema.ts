@@ -3,6 +3,16 @@ import { z } from 'zod';
 /** Lower case, at least two labels, and no IP address. A host becomes part of the proxy's configuration. */
 const HOST = /^(?=.{4,253}$)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])$/;
 
+/** Whole segments, other than `.` and `..`. Without braces, because Docker and Caddy both expand them in the configuration. */
+const PATH = /^(\/(?!\.\.?(\/|$))[A-Za-z0-9._~-]+)+$/;
+const MAX_PATH_LENGTH = 200;
+/** The proxy answers the authority's challenges below this path. */
+export const CHALLENGE_PATH = '/.well-known/acme-challenge/';
+
+export const hostSchema = z
+  .string()
+  .regex(HOST, 'a domain name in lower case such as shop.example.com, without a scheme, port, path or wildcard');
+
 export const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory';
 /**
  * The release that test/env/https-tools.sh builds. It has no digest, because the official image is rebuilt under the same
@@ -11,11 +21,28 @@ export const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory';
 export const DEFAULT_PROXY_IMAGE = 'caddy:2.11.9';
 
 export const routeSchema = z.strictObject({
-  host: z
-    .string()
-    .regex(HOST, 'a domain name in lower case such as shop.example.com, without a scheme, port, path or wildcard')
+  host: hostSchema
     .meta({ examples: ['shop.example.com'] })
     .describe('The domain name. Its DNS records must lead to ports 80 and 443 of the nodes'),
+  path: z
+    .string()
+    .max(MAX_PATH_LENGTH)
+    .regex(
+      PATH,
+      'a path such as /api, of letters, digits and ._~-, without a trailing slash, a wildcard or a .. segment',
+    )
+    .meta({ examples: ['/api'] })
+    .optional()
+    .describe('Serve only this path and those below it. The longest match wins; if omitted: the rest of the host'),
+  stripPath: z
+    .boolean()
+    .optional()
+    .describe('Remove `path` from each request, so that the service gets /users for /api/users; if omitted: false'),
+  redirectFrom: z
+    .array(hostSchema)
+    .meta({ examples: [['www.example.com']] })
+    .optional()
+    .describe('Other domain names, which redirect to `host`. Each needs DNS records too. Not with `path`'),
   service: z
     .string()
     .regex(/^[a-zA-Z0-9][\w.-]{0,62}$/, 'the name of a service in the Compose files')

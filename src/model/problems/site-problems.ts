@@ -1,7 +1,7 @@
 import { safestFirst } from '../diagnosis.ts';
 import { formatUtcTime, fromIsoTime } from '../iso-time.ts';
 import { CERTIFICATE_WARNING_MS, type HttpCheck, isCheckDown } from '../sites/http-check.ts';
-import { PROXY_SERVICE } from '../sites/route.ts';
+import { PROXY_SERVICE, routeNameOf } from '../sites/route.ts';
 import type { ClusterStatus } from '../status/status.ts';
 import { type ClusterProblem, clusterProblem, described, describedWithSteps } from './cluster-problem.ts';
 import type { Subject } from './subject.ts';
@@ -24,12 +24,13 @@ export function siteProblemsOf(status: SiteInputs, ofServices: readonly ClusterP
   );
   const problems = [
     ...httpChecks.filter(isCheckDown).map((check) => outageProblem(check, status, ofServices)),
-    ...routes.flatMap(({ host, problem, ...route }) =>
+    ...routes.flatMap(({ host, path, problem, ...route }) =>
       problem
         ? clusterProblem(problem, {
             source: 'site',
-            subject: siteSubject(host),
-            ...describedWithSteps(problem, `route ${host}`, route),
+            // The routes of a host share its certificate, and so one problem.
+            subject: siteSubject(problem === 'RouteRefused' ? routeNameOf({ host, path }) : host),
+            ...describedWithSteps(problem, `route ${routeNameOf({ host, path })}`, route),
             explainedBy: problem === 'RouteRefused' ? proxyFault?.id : undefined,
           })
         : [],

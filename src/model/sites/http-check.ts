@@ -13,7 +13,7 @@ export const isCheckDown = ({ state }: HttpCheck): boolean => state === 'Failing
  * response despite the certificate. Other checks of that host have not.
  */
 export function withoutCertificateFaults(checks: readonly HttpCheck[] = []): readonly HttpCheck[] {
-  const origins = checks.flatMap(({ url, certificateFault }) => (certificateFault ? url : []));
+  const origins = checks.flatMap(({ url, certificateFault }) => (certificateFault ? new URL('/', url).href : []));
   return checks.flatMap((check) => {
     if (check.certificateFault) return { ...check, state: 'Passing', passedAt: check.checkedAt };
     return isCheckDown(check) && origins.some((origin) => `${check.url}/`.startsWith(origin)) ? [] : check;

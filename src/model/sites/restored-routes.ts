@@ -1,6 +1,7 @@
 import type { ClusterSpec } from '../cluster-spec/schema.ts';
 import { composeKeyOf } from '../compose-key.ts';
 import type { StackRecord } from '../stack-record.ts';
+import { routeNameOf } from './route.ts';
 
 type Records = Readonly<Record<string, StackRecord>>;
 
@@ -14,7 +15,7 @@ export const withdrawnVersionsOf = (records: Records = {}) =>
     }),
   );
 
-/** The spec as the proxy must serve it. A rollback or a withdrawal restores a route's service and port, but no host or certificate. */
+/** The spec as the proxy must serve it. A rollback or a withdrawal restores a route's service and port, but none of its other fields. */
 export function withRestoredRoutes(cluster: ClusterSpec, records: Records = {}): ClusterSpec {
   const withdrawn = withdrawnVersionsOf(records);
   const stacks = cluster.spec.stacks?.map((stack) => {
@@ -23,11 +24,11 @@ export function withRestoredRoutes(cluster: ClusterSpec, records: Records = {}):
     const saved = [...releases, ...olderReleases].find(({ hash }) => hash === to)?.routes;
     if ((!saved && withdrawn.length === 0) || !stack.routes) return stack;
     const routes = stack.routes.map((route) => {
-      const rolledBack = saved?.[route.host];
+      const rolledBack = saved?.[routeNameOf(route)];
       const restored =
         rolledBack && (services?.includes(rolledBack.service) ?? true)
           ? rolledBack
-          : withdrawn.find(({ service }) => service === `${stack.name}_${route.service}`)?.routes?.[route.host];
+          : withdrawn.find(({ service }) => service === `${stack.name}_${route.service}`)?.routes?.[routeNameOf(route)];
       return restored ? { ...route, service: composeKeyOf(restored.service, stack.name), port: restored.port } : route;
     });
     return { ...stack, routes };

@@ -44,6 +44,7 @@ export const rollbackTargetSchema = z.strictObject({
     .array(
       z.strictObject({
         host: z.string().describe('The host of the route'),
+        path: z.string().optional().describe('Its path; if absent: it has none'),
         service: z.string().describe('The Docker service with which the route returns'),
         from: z.string().describe('Its service and port in the spec'),
         to: z.string().describe('Its service and port afterwards'),

@@ -48,7 +48,10 @@ const ROUTE_PROBLEMS = [
 export const routeStatusSchema = z.strictObject({
   stack: z.string().describe('The stack that declares it'),
   host: z.string().describe('The domain name'),
-  service: z.string().describe('The Docker service name'),
+  path: z.string().optional().describe('The path that it serves; if absent: the rest of the host'),
+  stripPath: z.literal(true).optional().describe('Present only if the service gets requests without that path'),
+  redirectTo: z.string().optional().describe('The host to which it redirects; if absent: it is no redirect'),
+  service: z.string().describe('The Docker service name. For a redirect, that of the host to which it leads'),
   port: z.int().optional().describe('The port in its containers; if absent: written by skep 0.8'),
   state: z
     .enum(['Pending', 'Configured', 'Failed'])

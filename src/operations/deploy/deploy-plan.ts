@@ -29,10 +29,10 @@ export interface DeployRequest extends ProjectRequest {
   readonly open: readonly number[];
   /** The operator is asked before anything is written. */
   readonly isPrompted?: boolean;
-  /** Each as `HOST=SERVICE:PORT`. */
+  /** Each as `HOST[/PATH]=SERVICE:PORT`, or `HOST=OTHER_HOST` for a redirect. */
   readonly routes?: readonly string[] | undefined;
   readonly buildMode?: BuildMode | undefined;
-  /** The hosts of routes to remove. */
+  /** Each as `HOST[/PATH]`. */
   readonly removedRoutes?: readonly string[] | undefined;
   readonly acmeEmail?: string | undefined;
   readonly registryAuth?: true | undefined;

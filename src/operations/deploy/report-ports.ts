@@ -4,7 +4,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { routeUrlOf } from '../../model/sites/route.ts';
+import { type RouteAddress, routeServing } from '../../model/sites/route.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { type ExpectedListener, findMissedPorts, type MissedPort } from '../containers/check-listeners.ts';
 import { findTask } from '../containers/find-task.ts';
@@ -24,9 +24,9 @@ export async function reportPorts(
   context: DeployContext,
 ): Promise<void> {
   const { httpChecks = [] } = (await readStatus(paths.status, request.cluster))?.status ?? {};
-  const hasCheck = (host: string, wanted: 'Passing' | 'Failing'): boolean =>
-    httpChecks.some(({ url, state }) => url.startsWith(routeUrlOf(host)) && state === wanted);
-  const routes = (stack.routes ?? []).filter(({ host }) => isDeployed || hasCheck(host, 'Failing'));
+  const hasCheck = (route: RouteAddress, wanted: 'Passing' | 'Failing'): boolean =>
+    httpChecks.some(({ url, state }) => routeServing(url, stack.routes ?? []) === route && state === wanted);
+  const routes = (stack.routes ?? []).filter((route) => isDeployed || hasCheck(route, 'Failing'));
   const services = Object.entries(rendered.file.services).flatMap(([key, { ports = [], deploy = {} }]) => {
     const published = ports.flatMap(({ target = 0, protocol = 'tcp' }) =>
       protocol === 'tcp' && isDeployed ? target : [],
@@ -34,8 +34,8 @@ export async function reportPorts(
     const routed = routes.flatMap(({ service, port }) => (service === key ? port : []));
     // A vendor's image exposes the ports of all its features.
     const exposed = isDeployed && stack.built?.[key] ? exposedPortsOf(loaded.services.get(key)?.value.expose) : [];
-    const answering = routes.flatMap(({ service, host, port }) =>
-      isDeployed && service === key && hasCheck(host, 'Passing') ? port : [],
+    const answering = routes.flatMap((route) =>
+      isDeployed && route.service === key && hasCheck(route, 'Passing') ? route.port : [],
     );
     // A published port leads to another address of the task than a route does.
     const unproven = [...routed, ...exposed].filter((port) => !answering.includes(port));

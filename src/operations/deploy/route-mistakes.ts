@@ -26,7 +26,9 @@ export async function describeStrayDomains(
 ): Promise<readonly string[]> {
   const { hosts, https } = spec.spec;
   const known = routesOf(current).map(({ host }) => host);
-  const domains = routesOf(spec).flatMap(({ host, certificate }) => (certificate || known.includes(host) ? [] : host));
+  const domains = [
+    ...new Set(routesOf(spec).flatMap(({ host, certificate }) => (certificate || known.includes(host) ? [] : host))),
+  ];
   if (!hosts || !https?.acme?.selfCheck || domains.length === 0) return [];
   const resolve = (host: string) => resolveHost(host, https.acme?.nameserver);
   // A name without a dot is an alias in the SSH configuration.

@@ -5,7 +5,8 @@ import { appendTo, changeText } from '../../spec-files/change-spec.ts';
 import type { DeployDraft, EntryFields } from './deploy-plan.ts';
 import { pathsFrom } from './locate-project.ts';
 import { withoutResults } from './release/result-fields.ts';
-import { assertDomainsFree, routesWith, withAcmeAccount } from './routes.ts';
+import { routesWith } from './route-flags.ts';
+import { assertRoutesFit, withAcmeAccount } from './routes.ts';
 
 /** The stack's entry in the cluster spec. Pure. */
 
@@ -27,7 +28,7 @@ export function entryOf({
   const { compose, env } = pathsFrom(dirname(located.file.path), project);
   const profiles = request.profiles.length > 0 ? [...request.profiles] : existing?.profiles;
   const routes = routesWith(existing?.routes, request);
-  assertDomainsFree(name, routes, current);
+  assertRoutesFit(name, routes, current);
   if (request.edition !== undefined && olderController !== null)
     throw badInput(`--edition needs skep 0.9. ${olderController} Nothing was written.`);
   // An existing entry keeps its defaults, because new ones restart services.

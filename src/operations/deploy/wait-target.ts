@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { specHashOf } from '../../model/desired.ts';
+import { stackRoutesOf } from '../../model/sites/route.ts';
 import { filesHashOf } from '../../model/stack.ts';
 import { checkedOutCommit } from '../../spec-files/delivery/local-version.ts';
 import { sentSpecHashOf } from '../../spec-files/delivery/parts/last-merge.ts';
@@ -27,7 +28,7 @@ export async function waitTargetOf({
   const { aws } = spec.spec;
   const needsCluster = request.open.length > 0 || !isDeepStrictEqual(aws?.network, current.spec.aws?.network);
   const needsBalancer = Boolean(aws?.balancer) && ports.length + (stack.routes?.length ?? 0) > 0;
-  const routes = (stack.routes ?? []).map((route) => ({ ...route, service: `${stack.name}_${route.service}` }));
+  const routes = stackRoutesOf(stack);
   const served = status?.status.routes?.filter((route) => route.stack === stack.name) ?? [];
   const keepsRoutes =
     isDeepStrictEqual(project.existing?.routes, stack.routes) && served.every(({ isUpdating }) => !isUpdating);

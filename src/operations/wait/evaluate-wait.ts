@@ -1,7 +1,13 @@
 import { SKEP } from '../../model/commands.ts';
 import { describeSourceCommit } from '../../model/image-names.ts';
 import { unpassedCheckOf } from '../../model/sites/http-check.ts';
-import { isBehindPendingRoute, unreadyRouteOf } from '../../model/sites/route.ts';
+import {
+  isBehindPendingRoute,
+  type RouteStatus,
+  routeNameOf,
+  routeTargetOf,
+  unreadyRouteOf,
+} from '../../model/sites/route.ts';
 import type { GitStatus } from '../../model/status/fleet-status.ts';
 import { crashLoopsOf } from '../../model/status/health.ts';
 import { withFirstCause } from '../../model/status/service-causes.ts';
@@ -10,12 +16,7 @@ import { untimedMessageOf } from '../../model/status/summary.ts';
 import type { LocalVersion } from '../../spec-files/delivery/local-version.ts';
 import { unrequestedRestores } from './awaited-restores.ts';
 
-interface RouteTarget {
-  readonly host: string;
-  /** Its name in Docker. */
-  readonly service: string;
-  readonly port?: number | undefined;
-}
+type RouteTarget = Pick<RouteStatus, 'host' | 'path' | 'service' | 'port' | 'stripPath' | 'redirectTo'>;
 
 /** With `Deployed`, `commit` and `push` identify the stacks whose hash cannot be computed here. */
 export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
@@ -85,7 +86,7 @@ export function evaluateWait(whole: StatusFile | null, target: WaitTarget): Wait
 /** `evaluateStacks` compares the files. */
 function isSuccessor({ status }: StatusFile, { successor, specHash }: WaitTarget): boolean {
   const describe = (routes: readonly RouteTarget[] = []): string =>
-    `${routes.map(({ host, service, port }) => `${host}=${service}:${port}`).sort()}`;
+    `${routes.map((route) => `${routeNameOf(route)}=${routeTargetOf(route)}`).sort()}`;
   if (!successor || [specHash, successor.earlierHash].includes(status.specHash)) return false;
   return status.observedSpecHash === status.specHash && describe(status.routes) === describe(successor.routes);
 }

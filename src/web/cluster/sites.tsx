@@ -36,7 +36,7 @@ export const Sites = ({ cluster, status }: { readonly cluster: string; readonly 
             title: 'Service',
             kind: 'wide',
             cell({ url }) {
-              const route = status.routes?.find(({ host }) => routeUrlOf(host) === url);
+              const route = status.routes?.find((one) => routeUrlOf(one) === url);
               return route && <a href={servicePath(cluster, route.service)}>{route.service}</a>;
             },
           },

@@ -1,7 +1,7 @@
 import type { Child } from 'hono/jsx';
 import { formatByteSize } from '../../model/bytes.ts';
 import { describeImage, shortCommit } from '../../model/image-names.ts';
-import { routeUrlOf } from '../../model/sites/route.ts';
+import { routeNameOf, routeUrlOf } from '../../model/sites/route.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { ServiceDetails } from '../../operations/services/details.ts';
 import { isSameImage } from '../../report/services.ts';
@@ -100,10 +100,10 @@ const Network = ({ details, status }: FactsProps) => {
   const routes = status.routes?.filter(({ service }) => service === details.name) ?? [];
   return (
     <Fact title="Endpoints">
-      {routes.map(({ host }) => (
+      {routes.map((route) => (
         <p>
-          <a href={routeUrlOf(host)} rel="noreferrer">
-            {host}
+          <a href={routeUrlOf(route)} rel="noreferrer">
+            {routeNameOf(route)}
           </a>
         </p>
       ))}

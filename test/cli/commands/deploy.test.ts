@@ -33,7 +33,7 @@ describe('skep deploy --route', () => {
     [['shop.test=web:80', '--yes'], '--acme-email'],
     [['shop.test=web:80', '--acme-email', 'you@example.com', '--yes'], 'an example address'],
     [['shop.test', ...ACCOUNT], 'HOST=SERVICE:PORT'],
-    [['shop.test/api=web:80', ...ACCOUNT], 'docs/guides/nginx.md'],
+    [['shop.test/api/=web:80', ...ACCOUNT], 'the path must be'],
     [['https://shop.test=web:80', ...ACCOUNT], '--route https://shop.test=web:80: the host must be'],
     [['shop.test=web:0', ...ACCOUNT], 'the port must be between'],
     [['shop.test=wbe:80', ...ACCOUNT], 'not a service'],

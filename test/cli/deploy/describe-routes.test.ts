@@ -17,7 +17,15 @@ function specWith(...names: readonly string[]) {
 it("the plan announces the proxy's restart for a route that the local spec already has", () => {
   const spec = specWith('shop', 'blog');
   const controller = { git: null, located: { document: { spec: specWith('shop') } } };
-  const plan = { request: {}, stack: {}, status: null, spec, current: spec, controller } as unknown as DeployPlan;
+  const plan = {
+    request: {},
+    stack: {},
+    loaded: {},
+    status: null,
+    spec,
+    current: spec,
+    controller,
+  } as unknown as DeployPlan;
   expect(describeRouteChanges(plan)).toEqual([
     expect.stringMatching(/^\+ route blog\.test/),
     expect.stringMatching(/^The proxy skep-edge restarts/),

@@ -93,7 +93,14 @@ const CASES: readonly Case[] = [
     fix: { web: { ...IMAGE, volumes: ['./data:/app/data:ro'] } },
   },
   {
-    advice: "Route a host to that port's target with --route",
+    advice: "Route a host to that port's target with --route HOST=web:3000",
+    web: { ...IMAGE, ports: ['80:3000'] },
+    flags: [...ROUTE, 'shop.test=web:4000'],
+    fix: { flags: [...ROUTE, 'shop.test=web:3000'] },
+    entry: { routes: [{ port: 3000 }] },
+  },
+  {
+    advice: 'Pass --route shop.test=web:3000',
     web: { ...IMAGE, ports: ['80:3000'] },
     flags: [...ROUTE, 'shop.test=web:80'],
     fix: { flags: [...ROUTE, 'shop.test=web:3000'] },

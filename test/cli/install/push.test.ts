@@ -74,6 +74,19 @@ async function releaseWith({ dir, context }: Awaited<ReturnType<typeof shopHarne
   );
 }
 
+it('skep push sends no path or redirect to a controller that would reject the spec', async () => {
+  const harness = await shopHarness();
+  const route = '{host: shop.test, service: web, port: 80, certificate: prod.env, redirectFrom: [www.test]}';
+  const stack = STACK.replace('env: prod.env}', `env: prod.env, routes: [${route}]}`);
+  await put(harness.dir, 'clusters/prod.yaml', specOf('prod', RUNS_ON + stack));
+  const before = harness.stored();
+  expect([await harness.run('push'), harness.stderr.text(), harness.stored()]).toEqual([
+    2,
+    expect.stringContaining('needs skep 0.13'),
+    before,
+  ]);
+});
+
 describe('a release that sends a spec', () => {
   it("retires no server that only the clone's own, older spec lacks", async () => {
     const harness = await shopHarness();

@@ -4,6 +4,7 @@ import { cryptoProvider, SubjectAlternativeNameExtension, X509CertificateGenerat
 import { describeEvent } from '../../../src/base/events.ts';
 import { fail, ok } from '../../../src/base/result.ts';
 import type { orderCertificate } from '../../../src/controller/sites/acme.ts';
+import { readCaddyConfig } from '../../../src/controller/sites/caddy-config.ts';
 import type { proxyServiceOf } from '../../../src/controller/sites/proxy-service.ts';
 import { createProxyStore, type ProxyApiNetwork } from '../../../src/controller/sites/proxy-store.ts';
 import { type SyncDeps, syncRoutes } from '../../../src/controller/sites/sync-routes.ts';
@@ -122,5 +123,10 @@ export function aSwarm(...hosts: string[]) {
   const proxy = () =>
     lists.services?.find(({ Spec }) => Spec.Name === 'skep-edge')?.Spec as unknown as ReturnType<typeof proxyServiceOf>;
   const restarts = () => events.filter((event) => event.startsWith('proxy restarts'));
-  return { call, lists, networks, image, events, world, deps, pass, run, proxy, restarts };
+  /** The configuration that the proxy has last been given. */
+  function served() {
+    const id = proxy().TaskTemplate.ContainerSpec.Configs[0]?.ConfigID;
+    return readCaddyConfig(atob(String(lists.configs?.find(({ ID }) => ID === id)?.Spec.Data)));
+  }
+  return { served, call, lists, networks, image, events, world, deps, pass, run, proxy, restarts };
 }

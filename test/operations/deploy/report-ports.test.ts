@@ -7,7 +7,12 @@ import { temporaryDirectory } from '../../controller/loop/support/specs.ts';
 
 it("reports listeners that it cannot read as unknown, unless the check of the service's route has passed", async () => {
   const dir = temporaryDirectory();
-  const check = { stack: 'shop', url: routeUrlOf('web.test'), because: 'status 200', since: new Date(0).toISOString() };
+  const check = {
+    stack: 'shop',
+    url: routeUrlOf({ host: 'web.test' }),
+    because: 'status 200',
+    since: new Date(0).toISOString(),
+  };
   await putStatus(dir, aStatus('prod', { httpChecks: [{ ...check, state: 'Passing' }] }));
   const plan = {
     request: { cluster: 'prod' },

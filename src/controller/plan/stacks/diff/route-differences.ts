@@ -3,7 +3,7 @@ import type { ClusterSpec } from '../../../../model/cluster-spec/schema.ts';
 import type { Difference } from '../../../../model/plan.ts';
 import { isSimulated } from '../../../../model/provider-traits.ts';
 import { proxyImageChange, runningProxyImage } from '../../../../model/sites/proxy-image.ts';
-import { PROXY_SERVICE, type Route, routesOf } from '../../../../model/sites/route.ts';
+import { PROXY_SERVICE, type Route, routeNameOf, routesOf, routeTargetOf } from '../../../../model/sites/route.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 
 /**
@@ -20,11 +20,13 @@ export function routeDifferences(
   if (isSimulated(next.spec.provider)) return [];
   const before = previous ? routesOf(previous) : [];
   const after = routesOf(next);
-  const routes = [...new Set([...after, ...before].map(({ host }) => host))].flatMap((host): Difference[] => {
-    const [from, to] = [before, after].map((all) => all.filter((route) => route.host === host).map(describeRoute)[0]);
+  const routes = [...new Set([...after, ...before].map(routeNameOf))].flatMap((name): Difference[] => {
+    const [from, to] = [before, after].map(
+      (all) => all.filter((one) => routeNameOf(one) === name).map(describeRoute)[0],
+    );
     if (from === to) return [];
     const change = [from, to].filter(Boolean).join(' → ');
-    return [{ sign: !from ? '+' : !to ? '-' : '~', subject: `route ${host}`, change }];
+    return [{ sign: !from ? '+' : !to ? '-' : '~', subject: `route ${name}`, change }];
   });
   const proxy = (sign: Difference['sign'], change: string) => [
     ...routes,
@@ -54,12 +56,13 @@ function settingChanges(next: ClusterSpec, previous: ClusterSpec, services?: rea
 }
 
 /** The hosts of the spec's routes as one sorted string, for comparison. */
-const hostsOf = (spec: ClusterSpec): string =>
-  String(
-    routesOf(spec)
-      .map(({ host }) => host)
-      .sort(),
-  );
+const hostsOf = (spec: ClusterSpec): string => String(routesOf(spec).map(routeNameOf).sort());
 
-const describeRoute = ({ service, port, certificate }: Route): string =>
-  `${service}:${port}${certificate === undefined ? '' : ` with ${certificate}`}`;
+/** Other proxies strip a path by default, so the example shows what the service gets. */
+function describeRoute(route: Route): string {
+  const { host, path, stripPath, redirectTo, service, port, certificate } = route;
+  const file = certificate === undefined ? '' : ` with ${certificate}`;
+  if (redirectTo !== undefined) return `redirect to ${routeTargetOf(route)}${file}`;
+  const example = path ? ` (${host}${path}/users → ${service}:${port}${stripPath ? '' : path}/users)` : '';
+  return `${service}:${port}${file}${example}`;
+}

@@ -47,7 +47,7 @@ export function failedChecks(stack: StackSituation, { nextRecord, deployment }: 
     ...(deployment.passingChecks ?? []),
     ...checksOf(stack).flatMap((check) => (check.passedAt ? idOf(check) : [])),
   ];
-  if (routes.some(({ host }) => !passing.includes(`route ${routeUrlOf(host)}`))) return [];
+  if (routes.some((route) => !passing.includes(`route ${routeUrlOf(route)}`))) return [];
   const proxy = swarm.services.filter(({ name }) => name === PROXY_SERVICE && routes.length > 0);
   const services = [...stack.liveServices.filter((service) => !isJob(service)), ...proxy];
   const unchangedServiceLacksTasks = services.some(

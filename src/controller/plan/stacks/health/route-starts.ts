@@ -37,7 +37,7 @@ export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPl
   });
   const checks = withoutCertificateFaults(situation.httpChecks);
   for (const route of declared.routes ?? []) {
-    const url = routeUrlOf(route.host);
+    const url = routeUrlOf(route);
     const check = checks.find((one) => one.route && one.url === url);
     const starting = unchecked.filter(({ name }) => servicesBehind(route, stack).includes(name));
     if (!check || starting.length === 0 || !passingChecks.includes(`route ${url}`)) continue;

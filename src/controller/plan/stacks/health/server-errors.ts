@@ -32,7 +32,7 @@ function culpritsOf(check: HttpCheck, stack: StackSituation, deployment: Deploym
       !isScheduled(one.labels) &&
       !isDataStore(one),
   );
-  const route = stack.declared.routes?.find(({ host }) => check.route && routeUrlOf(host) === check.url);
+  const route = stack.declared.routes?.find((one) => check.route && routeUrlOf(one) === check.url);
   const behind = changed.filter(({ name }) => route && servicesBehind(route, stack).includes(name));
   return behind.length > 0 ? behind : changed;
 }

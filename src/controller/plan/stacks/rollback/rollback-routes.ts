@@ -1,9 +1,9 @@
 import type { ServiceChangeRecord } from '../../../../model/deployment.ts';
 import { fromIsoTime } from '../../../../model/iso-time.ts';
-import { NO_SERVICE, unservedHostsOf } from '../../../../model/rollback-risks.ts';
+import { NO_SERVICE, unservedRoutesOf } from '../../../../model/rollback-risks.ts';
 import { isSameJson } from '../../../../model/same-json.ts';
 import { withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
-import { routeUrlOf, unreadyRouteOf } from '../../../../model/sites/route.ts';
+import { routeNameOf, routeUrlOf, unreadyRouteOf } from '../../../../model/sites/route.ts';
 import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
@@ -15,9 +15,9 @@ import { currentRelease, mapReleases } from './releases.ts';
 const routeChecksOf = ({ observed, situation }: StackSituation) =>
   withoutCertificateFaults(situation.httpChecks).filter(({ stack, route }) => route && stack === observed.name);
 
-/** The stack's routes, as pairs of a host and the service and port that it leads to. */
+/** The stack's routes, as pairs of a name and the service and port that it leads to. */
 export const upstreamsOf = ({ declared: { name, routes = [] } }: StackSituation) =>
-  routes.map(({ host, service, port }) => [host, { service: `${name}_${service}`, port }] as const);
+  routes.map((route) => [routeNameOf(route), { service: `${name}_${route.service}`, port: route.port }] as const);
 
 /**
  * Records on the current release the service and port of each route, so that a rollback can restore them. An edited
@@ -26,12 +26,13 @@ export const upstreamsOf = ({ declared: { name, routes = [] } }: StackSituation)
 export function withRoutesRecorded(stack: StackSituation, record: StackRecord, { state }: StackPlan): StackRecord {
   const current = currentRelease(stack, record);
   if (!current || !stack.declared.routes?.length || state !== 'Healthy') return record;
-  const works = (host: string): boolean =>
-    stack.situation.routes?.some(
-      (route) => route.host === host && route.state === 'Configured' && !route.isUpdating,
-    ) === true && routeChecksOf(stack).some((check) => check.url === routeUrlOf(host) && check.state === 'Passing');
+  const works = (name: string): boolean => {
+    const route = stack.situation.routes?.find((one) => routeNameOf(one) === name);
+    if (route?.state !== 'Configured' || route.isUpdating) return false;
+    return routeChecksOf(stack).some((check) => check.url === routeUrlOf(route) && check.state === 'Passing');
+  };
   const routes = Object.fromEntries(
-    upstreamsOf(stack).map(([host, upstream]) => [host, works(host) ? upstream : (current.routes?.[host] ?? upstream)]),
+    upstreamsOf(stack).map(([name, upstream]) => [name, works(name) ? upstream : (current.routes?.[name] ?? upstream)]),
   );
   if (isSameJson(routes, current.routes ?? {})) return record;
   return mapReleases(record, (release) => (release === current ? { ...release, routes } : release));
@@ -46,17 +47,18 @@ export function needsOtherRoutes(
   const releases = releasesOf(record);
   const previous = releases.find(({ services }) => services[name] === serving)?.routes ?? servingState?.routes;
   return Object.entries(releases[0]?.routes ?? {}).some(
-    ([host, route]) => route.service === name && !isSameJson(route, previous?.[host] ?? route),
+    ([key, route]) => route.service === name && !isSameJson(route, previous?.[key] ?? route),
   );
 }
 
 /** The routes that a rollback to the release would point at another service or port, or leave without a service. */
 export function routeChangesOf(release: HealthyRelease, stack: StackSituation): Pick<RollbackTarget, 'routes'> {
-  const routes = upstreamsOf(stack).flatMap(([host, current]) => {
-    const { service, port } = release.routes?.[host] ?? current;
+  const routes = (stack.declared.routes ?? []).flatMap(({ host, path, ...declared }) => {
+    const current = { service: `${stack.declared.name}_${declared.service}`, port: declared.port };
+    const { service, port } = release.routes?.[routeNameOf({ host, path })] ?? current;
     const from = `${current.service}:${current.port}`;
     const to = service in release.services ? `${service}:${port}` : NO_SERVICE;
-    return from === to ? [] : { host, service, from, to };
+    return from === to ? [] : { host, ...(path && { path }), service, from, to };
   });
   return routes.length > 0 ? { routes } : {};
 }
@@ -85,8 +87,10 @@ export function withRouteChecks(
   deployed: StackPlan,
 ): { readonly plan: StackPlan; readonly isComplete: boolean } {
   if (deployed.state !== 'Healthy') return { plan: deployed, isComplete: false };
-  const unserved = unservedHostsOf(routeChangesOf(release, stack), rollback.services);
-  const cause = [deployed.cause, ...unserved.map((host) => `route ${host} has no service`)].join(', and ');
+  const unserved = unservedRoutesOf(routeChangesOf(release, stack), rollback.services);
+  const cause = [deployed.cause, ...unserved.map((route) => `route ${routeNameOf(route)} has no service`)].join(
+    ', and ',
+  );
   const plan = { ...deployed, cause };
   if (rollback.isChecked) return { plan, isComplete: true };
   const { routes } = stack.situation;

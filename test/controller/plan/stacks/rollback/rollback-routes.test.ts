@@ -30,6 +30,21 @@ function servedPortOf({ sim }: Awaited<ReturnType<typeof aReleaseCluster>>): num
   return withRestoredRoutes(spec as ClusterSpec, deployments).spec.stacks?.[0]?.routes?.[0]?.port;
 }
 
+it('a rollback returns the port of one path, and leaves the other routes of its host', async () => {
+  const withApiAt = (port: number) => ({
+    routes: [...routeTo(8080).routes, { host: 'shop.test', path: '/api', service: 'api', port }],
+  });
+  const cluster = await aReleaseCluster(withApiAt(3000));
+  await cluster.deploy(app('1'));
+  const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', ...withApiAt(3001) }];
+  cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
+  await cluster.deploy(app('2'), 24_000);
+  cluster.ask('rollback', { change: `shop.${cluster.stack()?.hash}` });
+  await cluster.reconcileFor(40_000);
+  const { spec, deployments } = cluster.sim.worlds.read(cluster.sim.cluster)?.record ?? {};
+  expect(withRestoredRoutes(spec as ClusterSpec, deployments).spec.stacks?.[0]?.routes).toEqual(withApiAt(3000).routes);
+});
+
 /** The volume of `api` may hold a database that `web` migrates. */
 const COMPATIBLE = { deploy: { labels: { 'skep.backward-compatible': 'true' } } };
 

@@ -1,0 +1,135 @@
+import { describe, expect, it } from 'vitest';
+import { ok } from '../../../src/base/result.ts';
+import { targetOf } from '../../../src/controller/sites/caddy-config.ts';
+import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
+import {
+  isBehindPendingRoute,
+  type RouteStatus,
+  stackRoutesOf,
+  unreadyRouteOf,
+} from '../../../src/model/sites/route.ts';
+import { aSwarm, issue, MINUTE } from './fake-swarm.ts';
+
+const SHOP = { host: 'shop.test', service: 'web', port: 80 };
+const API = { ...SHOP, path: '/api', port: 3000 };
+const WITH_WWW = { ...SHOP, redirectFrom: ['www.test'] };
+type Declared = NonNullable<Parameters<typeof stackRoutesOf>[0]['routes']>;
+const routesOf = (...routes: Declared) => stackRoutesOf({ name: 'shop', routes });
+
+function aSite() {
+  const swarm = aSwarm();
+  const run = (routes: ReturnType<typeof routesOf>, more = {}) => swarm.run(5 * MINUTE, MINUTE, { routes, ...more });
+  const targets = () => Object.fromEntries([...swarm.served().routes].map(([name, route]) => [name, targetOf(route)]));
+  return { ...swarm, run, targets };
+}
+
+describe('paths and redirects', () => {
+  it('cost one certificate for each host, and then no write', async () => {
+    const { run, world, targets } = aSite();
+    const routes = routesOf(WITH_WWW, { ...API, stripPath: true });
+    expect(await run(routes)).toMatchObject(Array(3).fill({ state: 'Configured' }));
+    expect(targets()).toEqual({
+      'shop.test': 'shop_web:80',
+      'shop.test/api': 'shop_web:3000 without /api',
+      'www.test': 'https://shop.test/',
+    });
+    const { writes } = world;
+    await run(routes);
+    expect([world.orders.map(({ host }) => host), world.writes]).toEqual([['shop.test', 'www.test'], writes]);
+  });
+
+  it("store a host's own certificate once", async () => {
+    const { run, world, lists } = aSite();
+    const pem = await issue('shop.test', world.now);
+    const routes = routesOf(...[SHOP, API].map((route) => ({ ...route, certificate: 'own.pem' })));
+    await run(routes, { acme: undefined, readFile: async () => ok(pem) });
+    expect(lists.secrets).toHaveLength(1);
+  });
+});
+
+describe('a new path', () => {
+  it('takes no request from its host until its service runs the current files', async () => {
+    const { run, targets } = aSite();
+    await run(routesOf(SHOP));
+    const frozen = routesOf(SHOP, API).map((route) => ({ ...route, isFrozen: true as const }));
+    expect([await run(frozen), targets()]).toEqual([
+      [expect.objectContaining({ state: 'Configured' }), expect.objectContaining({ state: 'Pending', path: '/api' })],
+      { 'shop.test': 'shop_web:80' },
+    ]);
+    await run(routesOf(SHOP, API));
+    expect(targets()['shop.test/api']).toBe('shop_web:3000');
+  });
+
+  it.each([
+    ['https://shop.test/', false],
+    ['https://shop.test/apix', false],
+    ['https://shop.test/api', true],
+    ['https://shop.test/API/health', true],
+  ])('that is pending hides the check of %s: %s', (url, isHidden) => {
+    const status = (route: object, state: string) => ({ ...route, state }) as RouteStatus;
+    expect(isBehindPendingRoute({ url }, [status(SHOP, 'Configured'), status(API, 'Pending')])).toBe(isHidden);
+    expect(isBehindPendingRoute({ url }, [status(SHOP, 'Pending'), status(API, 'Configured')])).toBe(!isHidden);
+  });
+});
+
+describe('a redirect', () => {
+  const withoutWww = { selfCheck: async (host: string) => (host === 'www.test' ? { isDns: true, message: '' } : null) };
+  const swapped = routesOf({ ...SHOP, host: 'www.test', redirectFrom: ['shop.test'] });
+
+  it('without a DNS record fails no deployment', async () => {
+    const routes = await aSite().run(routesOf(WITH_WWW), withoutWww);
+    expect([routes[1]?.problem, unreadyRouteOf(routes)]).toEqual(['DnsRecordMissing', undefined]);
+  });
+
+  it('replaces a working site only once its target has a certificate', async () => {
+    const { run, targets } = aSite();
+    await run(routesOf(SHOP));
+    expect([unreadyRouteOf(await run(swapped, withoutWww)), targets()]).toEqual([
+      undefined,
+      { 'shop.test': 'shop_web:80' },
+    ]);
+    await run(swapped);
+    expect(targets()).toEqual({ 'shop.test': 'https://www.test/', 'www.test': 'shop_web:80' });
+  });
+
+  it('forms no loop while its two names are swapped during a release', async () => {
+    const { run, targets } = aSite();
+    await run(routesOf(WITH_WWW));
+    await run(swapped.map((route) => ({ ...route, isFrozen: true })));
+    expect(targets()).toEqual({ 'shop.test': 'shop_web:80', 'www.test': 'https://shop.test/' });
+  });
+});
+
+describe('a spec', () => {
+  function errorsOf(...stacks: readonly (readonly object[])[]): string {
+    const spec = {
+      ...{ provider: 'simulated', managers: { count: 1 }, https: { acme: { email: 'ops@shop.test' } } },
+      stacks: stacks.map((routes, index) => ({ name: `s${index}`, compose: ['shop.yaml'], routes })),
+    };
+    const text = JSON.stringify({ apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec', metadata: { name: 'prod' }, spec });
+    return JSON.stringify(parseFile('prod.yaml', text).documents.flatMap(({ errors }) => errors));
+  }
+  const hosts = Array.from({ length: 50 }, (_, index) => `h${index}.test`);
+
+  it('may have several paths and redirects for a host', () => {
+    expect(errorsOf([WITH_WWW, { ...API, stripPath: true }, { ...API, path: '/.well-known/v1.2_~-' }])).toBe('[]');
+  });
+
+  it.each<[string, ...object[][]]>([
+    ...['/', 'api', '/api/', '/api/*', '/a//b', '/..', '/a/./b', '/{env.A}', '/{{secret `a`}}', '/a%2f'].map(
+      (path): [string, object[]] => ['a path such as /api', [{ ...SHOP, path }]],
+    ),
+    ['challenges', [{ ...SHOP, path: '/.well-known/ACME-challenge/a' }]],
+    ['stripPath requires path', [{ ...SHOP, stripPath: true }]],
+    ['a redirect leads to a whole host', [{ ...API, redirectFrom: ['www.test'] }]],
+    ['a domain name', [{ ...SHOP, redirectFrom: ['{env.A}.test'] }]],
+    ['duplicate', [API, { ...API, path: '/API' }]],
+    ['duplicate', [SHOP], [API]],
+    ['duplicate', [WITH_WWW, { ...API, host: 'www.test' }]],
+    ['duplicate', [{ ...SHOP, redirectFrom: ['shop.test'] }]],
+    ['the same certificate', [SHOP, { ...API, certificate: 'own.pem' }]],
+    ['too many hosts', [{ ...SHOP, redirectFrom: hosts }]],
+  ])('is refused with "%s" for %j', (message, ...stacks) => {
+    expect(errorsOf(...stacks)).toContain(message);
+  });
+});
