@@ -61,7 +61,7 @@ describe('a withdrawn release', () => {
   it('shows its own commit and changes, and its log lines only with an act token', async () => {
     const { cluster, web, commit } = await aWithdrawnRelease();
     const [card = ''] = /id="release-shop".*?<\/section>/s.exec(await web.text('/', ADA)) ?? [];
-    for (const part of [commit, 'Preload the catalog', 'web:1.4 → 1.5', 'Risk of a rollback: job shop_migrate'])
+    for (const part of [commit, 'Preload the catalog', 'web:7 → 8', 'Risk of a rollback: job shop_migrate'])
       expect(textOf(card)).toContain(part);
     expect(eventsOf(cluster.sim, 'SKP211').at(-1)).toMatch(new RegExp(`${commit}.*Preload the catalog.*Ada`));
     expect(eventsOf(cluster.sim, 'SKP211').at(-1)).not.toMatch(/Ada.*Ada/);
@@ -108,7 +108,7 @@ describe('a withdrawn release', () => {
     expect(await press(web, cluster.sim, 'Roll back shop', { accepted: '' })).toBe(400);
     await press(web, cluster.sim, 'Roll back shop');
     await cluster.reconcileFor(40_000);
-    expect(await cluster.images()).toEqual(['migrate:1.5', 'web:1.4', 'worker:1.4']);
+    expect(await cluster.images()).toEqual(['migrate:8', 'web:7', 'worker:7']);
     expect(eventsOf(cluster.sim, 'SKP306')).toEqual(['retry of stack/shop by ada', 'rollback of stack/shop by ada']);
   });
 });

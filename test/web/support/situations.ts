@@ -81,9 +81,9 @@ export async function aWithdrawnRelease() {
     worker: { image: `worker:${tag}`, depends_on: ['migrate'] },
   });
   commitAs(cluster.sim, 'Add the shop');
-  await cluster.deploy(services('1.4'), 60_000);
+  await cluster.deploy(services('7'), 60_000);
   const commit = commitAs(cluster.sim, 'Preload the catalog');
-  await cluster.deploy(services('1.5', { 'skep.simulated': 'fails' }), 50_000);
+  await cluster.deploy(services('8', { 'skep.simulated': 'fails' }), 50_000);
   return { cluster, commit, web: await webOf(cluster.sim) };
 }
 
