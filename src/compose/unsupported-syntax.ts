@@ -8,7 +8,7 @@ const UNSUPPORTED_KEYS = new Set(
   `annotations attach blkio_config cgroup cpu_count cpu_percent cpu_period cpu_rt_period cpu_rt_runtime cpus develop
   device_cgroup_rules dns_opt gpus group_add label_file mem_reservation mem_swappiness models oom_kill_disable pids_limit
   platform post_start pre_start pre_stop profiles provider pull_policy pull_refresh_after runtime scale storage_opt
-  use_api_socket uts`.split(/\s+/),
+  umask use_api_socket uts`.split(/\s+/),
 );
 
 /** One error for each kind, at its first occurrence. */

@@ -44,13 +44,21 @@ describe('a project that cannot be loaded is accepted after the advice', () => {
   it.each<Case>([
     ['check its spelling and indentation', '«service→services»: {web: {image: web}}'],
     [
-      'top-level key of the Compose Specification: check its spelling and indentation, or start it with x-',
+      'top-level Compose key that this version of skep knows: check its spelling and indentation, or start it with x-',
       web('', '«→x-»common: {a: 1}'),
     ],
-    ['Compose Specification: remove it, or start it with x-', web('«→x-»whoever-owns-this: ana')],
+    ['this version of skep knows: remove it, or start it with x-', web('«→x-»whoever-owns-this: ana')],
     ['did you mean ports?', web('«port→ports»: ["81:80"]'), has({ ports: [{ published: 81 }] })],
     ['declare them under services', 'services: {«→web: {image: web}»}'],
     ['run the model server as a service', web('', '«models: {llm: {model: a}}→»', '«→llm: {image: llm}»')],
+    [
+      'declare each under services, with the label skep.schedule',
+      web(
+        '',
+        '«jobs: {report: {image: report}}→»',
+        '«→report: {image: report, deploy: {labels: {skep.schedule: "@daily"}}}»',
+      ),
+    ],
     ['use letters, digits, ., - and _', 'services: {"my« →-»web": {image: web}}'],
     ['quote it', web('environment: {A: «2020-01-01→"2020-01-01"»}'), has({ environment: { A: '2020-01-01' } })],
     ['for a literal $ write $$', web('environment: {A: "«$→$$»{"}'), has({ environment: { A: '${' } })],
@@ -172,6 +180,11 @@ describe('a project that cannot be translated is accepted after the advice', () 
     ['top-level networks: add it there', web(both, '«→networks: {a: {}}»'), has({ networks: { a: null } })],
     ['would also resolve to db: rename one', web('container_name: «db→app»', '', DB)],
     ['remove enable_ipv4', web(both, 'networks: {a: {«enable_ipv4: false→»}}')],
+    ['run umask in the entrypoint', web(`«umask: "0027"→entrypoint: [sh, -c, 'umask 0027 && exec web']»`)],
+    [
+      "always adds the service's name as an alias",
+      web('networks: {default: {«use_service_name_alias: false→use_service_name_alias: true»}}'),
+    ],
     ['interfaces of a task itself: remove the key', web('networks: {default: {«interface_name: eth7→»}}')],
     ["use the service's name", web('networks: {default: {«ipv4_address: 10.0.0.7→»}}')],
     ['omit the address to publish it on all', web('ports: ["«10.0.0.7:→»81:80"]'), has({ ports: [{ published: 81 }] })],

@@ -1,5 +1,6 @@
 import { isAbsolute, resolve } from 'node:path';
 import type { z } from 'zod';
+import { LABEL } from '../../model/swarm/labels.ts';
 import { createExpansionLimit, lookupIn, substitute } from '../variables.ts';
 import { normalizeBuild, type WrittenPath } from './build.ts';
 import { type Fields, isFields } from './field-types.ts';
@@ -118,10 +119,15 @@ export function readDocument(
   for (const [key, node] of root.entries ?? []) {
     const section = SECTIONS.find((candidate) => candidate === key);
     if (key === 'models') refuse(node, 'Swarm cannot run models: run the model server as a service');
+    else if (key === 'jobs')
+      refuse(
+        node,
+        `skep does not support the top-level jobs: declare each under services, with the label ${LABEL.schedule} for a schedule, or ${LABEL.oneShot} to run it with a release`,
+      );
     else if (!section && !/^(version|name|include|x-.*)$/.test(key))
       refuse(
         node,
-        `${key} is not a top-level key of the Compose Specification: check its spelling and indentation, or start it with x-`,
+        `${key} is not a top-level Compose key that this version of skep knows: check its spelling and indentation, or start it with x-`,
       );
     if (!section || node.tag === '!reset') continue;
     if (!node.entries && node.scalar !== null) refuse(node, `${key} must be a mapping`);

@@ -97,7 +97,7 @@ export function fields<T extends z.ZodRawShape>(shape: T, nullable: readonly str
     !key.startsWith('x-') && (value !== null || nullable.includes(key) || !Object.hasOwn(shape, key));
   const unknownKey = (key: string): string => {
     const closest = nearest(key, Object.keys(shape));
-    return `is not part of the Compose Specification${closest === null ? ': remove it, or start it with x-' : ` (did you mean ${closest}?)`}`;
+    return `is not a Compose key that this version of skep knows${closest === null ? ': remove it, or start it with x-' : ` (did you mean ${closest}?)`}`;
   };
   return z.preprocess((value, context) => {
     if (!isFields(value)) return value ?? {};

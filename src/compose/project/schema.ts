@@ -131,6 +131,7 @@ const attachment = fields({
   link_local_ips: anything,
   mac_address: anything,
   interface_name: anything,
+  use_service_name_alias: flag,
 });
 
 const envFiles = short(
@@ -231,6 +232,7 @@ const SERVICE_FIELDS = {
     ] as const),
     ...([
       'group_add',
+      'umask',
       'volumes_from',
       'external_links',
       'pre_start',

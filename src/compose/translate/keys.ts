@@ -136,6 +136,7 @@ export const SERVICE_KEYS: Readonly<Record<ServiceKey, KeyRule>> = {
   mac_address: ADDRESS,
   runtime: refused("A task uses its node's default runtime: set `default-runtime` on the nodes", 'runc'),
   group_add: refused('A stack cannot add groups: use `user: "UID:GID"`'),
+  umask: refused('Swarm has no such setting: run `umask` in the entrypoint'),
   volumes_from: refused("Swarm cannot mount another container's volumes: share a named volume"),
   external_links: refused('Swarm has no links: join an external overlay network'),
   use_api_socket: refused('Only Docker Compose can provide it: bind /var/run/docker.sock'),
@@ -158,6 +159,9 @@ export const NESTED_KEYS = {
     ipv6_address: ADDRESS,
     link_local_ips: ADDRESS,
     mac_address: ADDRESS,
+    use_service_name_alias: translated(
+      "`false` is refused, because a stack always adds the service's name as an alias",
+    ),
     interface_name: refused('Swarm names the interfaces of a task itself: remove the key'),
   },
   "A service's mount": {

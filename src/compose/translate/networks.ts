@@ -60,6 +60,11 @@ export function networksOf(context: ServiceContext): Readonly<Record<string, obj
     );
   const attachments = Object.entries(attachmentsOf(service)).map(([network, attachment]) => {
     applyRules(NESTED_KEYS["A service's network"], attachment, context, `networks.${network}.`);
+    if (attachment?.use_service_name_alias === false)
+      refuse(
+        `networks.${network}.use_service_name_alias`,
+        "use_service_name_alias: false is not supported: a stack always adds the service's name as an alias, so remove the key, and rename the service if its name must not resolve",
+      );
     if (network === 'default' || translation.project.networks.has(network)) declareNetwork(network, translation);
     else refuse('networks', `network ${network} is not declared under the top-level networks: add it there`, network);
     const extraNames = extraNamesOf(key, network, translation);
