@@ -14,6 +14,7 @@ export interface Field {
   readonly minItems?: number;
   readonly examples?: readonly unknown[];
   readonly properties?: Readonly<Record<string, Field>>;
+  readonly required?: readonly string[];
   readonly additionalProperties?: Field | false;
   readonly items?: Field;
   readonly anyOf?: readonly Field[];
@@ -54,6 +55,15 @@ export function allowedText(field: Field): string {
   if (field.minLength !== undefined) return `at least ${field.minLength} character`;
   if (field.minItems !== undefined) return `at least ${field.minItems} entry`;
   return '';
+}
+
+/**
+ * Such as `required keys: region, image`. Empty if the section has none.
+ * @param more keys that only a check across fields requires
+ */
+export function requiredKeysText(path: Path, more: readonly string[] = []): string {
+  const keys = [...(fieldAt(path, 'mapping')?.required ?? []), ...more];
+  return keys.length === 0 ? '' : `required ${keys.length === 1 ? 'key' : 'keys'}: ${keys.join(', ')}`;
 }
 
 /** Drops the `null` alternative, which adds nothing to a message. */

@@ -17,6 +17,9 @@ const BUNDLED_TEMPLATE_FIELDS = [
   'nodePolicies',
 ];
 
+/** Required unless the spec has a template of its own. */
+export const KEYS_OF_BUNDLED_TEMPLATES = ['image', 'agent'];
+
 /** `template: null` is the default, and means the bundled templates. */
 export const hasCustomTemplate = (root: Located): boolean => (nodeAt(root, TEMPLATE)?.value ?? null) !== null;
 
@@ -25,7 +28,7 @@ export function validateTemplateFields(root: Located, reportAt: ReportErrorAt): 
   const block = nodeAt(root, AWS);
   if (block === null || block.entries === undefined) return;
   if (!hasCustomTemplate(root)) {
-    for (const key of ['image', 'agent'])
+    for (const key of KEYS_OF_BUNDLED_TEMPLATES)
       if (nodeAt(root, [...AWS, key]) === null) reportAt(AWS, `${key} is required unless template is set`);
     if (nodeAt(root, [...AWS, 'parameters'])?.entries?.size)
       reportAt([...AWS, 'parameters'], 'requires spec.aws.template');

@@ -1,9 +1,10 @@
 import { bucketInUrl } from '../aws-controller.ts';
+import { requiredKeysText } from './allowed.ts';
 import { CREATED_ZONE_COUNT, DEFAULT_CIDR, isSwarmPort, MAX_INGRESS, machinesPerZone } from './aws-network.ts';
 import { bytesOf, MAX_PARAMETER_BYTES, USER_DATA_BUDGET_BYTES } from './aws-schema.ts';
 import { validateBalancer } from './cross-field-aws-balancer.ts';
 import { validateTags } from './cross-field-aws-tags.ts';
-import { hasCustomTemplate, validateTemplateFields } from './cross-field-aws-template.ts';
+import { hasCustomTemplate, KEYS_OF_BUNDLED_TEMPLATES, validateTemplateFields } from './cross-field-aws-template.ts';
 import { nodeAt, type Path } from './document-path.ts';
 import type { Located } from './locate.ts';
 import { validateNoOverlap } from './overlaps.ts';
@@ -18,7 +19,8 @@ const BACKUPS: Path = ['spec', 'backups'];
 const POLICIES: Path = [...BLOCK, 'nodePolicies'];
 
 export function validateAws(root: Located, reportAt: ReportErrorAt): void {
-  if (nodeAt(root, BLOCK) === null) reportAt(['spec', 'provider'], 'aws requires spec.aws');
+  if (nodeAt(root, BLOCK) === null)
+    reportAt(['spec', 'provider'], `aws requires spec.aws (${requiredKeysText(BLOCK, KEYS_OF_BUNDLED_TEMPLATES)})`);
   const [externalId] = textsAt(root, [...BLOCK, 'externalId']);
   if (externalId && textsAt(root, [...BLOCK, 'roleArn']).length === 0) reportAt(externalId.path, 'requires roleArn');
   if (nodeAt(root, BACKUPS) !== null && nodeAt(root, [...BLOCK, 'access', 'ssh']) === null)

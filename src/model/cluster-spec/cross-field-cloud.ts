@@ -1,4 +1,5 @@
 import { MANAGERS } from '../ids.ts';
+import { requiredKeysText } from './allowed.ts';
 import { nodeAt, type Path } from './document-path.ts';
 import type { Located } from './locate.ts';
 import { pathsAt, poolPaths, type ReportErrorAt, textsAt } from './raw-document.ts';
@@ -7,7 +8,7 @@ const BLOCK: Path = ['spec', 'cloud'];
 
 export function validateCloud(root: Located, reportAt: ReportErrorAt): void {
   if (nodeAt(root, BLOCK) === null) {
-    reportAt(['spec', 'provider'], 'cloud requires spec.cloud');
+    reportAt(['spec', 'provider'], `cloud requires spec.cloud (${requiredKeysText(BLOCK)})`);
     return;
   }
   const pools = [

@@ -1,4 +1,5 @@
 import { MANAGERS } from '../ids.ts';
+import { requiredKeysText } from './allowed.ts';
 import { nodeAt, type Path, pathText } from './document-path.ts';
 import type { Located } from './locate.ts';
 import { pathsAt, poolPaths, type ReportErrorAt, textsAt } from './raw-document.ts';
@@ -8,7 +9,7 @@ const MACHINES: Path = [...BLOCK, 'machines'];
 
 export function validateHosts(root: Located, reportAt: ReportErrorAt): void {
   if (nodeAt(root, BLOCK) === null) {
-    reportAt(['spec', 'provider'], 'hosts requires spec.hosts');
+    reportAt(['spec', 'provider'], `hosts requires spec.hosts (${requiredKeysText(BLOCK)})`);
     return;
   }
   validateUniqueHosts(root, reportAt);

@@ -1,7 +1,7 @@
 import type { z } from 'zod';
 import { shorten } from '../shorten.ts';
 import { HIDDEN_VALUE, isSecretField, replaceUrlSecrets } from '../spec-secrets.ts';
-import { allowedText, type Field, fieldAt, typeOf } from './allowed.ts';
+import { allowedText, type Field, fieldAt, requiredKeysText, typeOf } from './allowed.ts';
 import { keyOffset, nodeAt, offsetAt, type Path, pathText } from './document-path.ts';
 import type { Located, ReportError } from './locate.ts';
 import { nearest } from './suggest.ts';
@@ -52,7 +52,7 @@ function unknownKey(key: string, path: Path): string {
 function valueMessage(issue: z.core.$ZodIssue, path: Path, node: Located | null): string {
   const name = path.length === 0 ? 'the cluster spec' : pathText(path);
   const field = fieldAt(path, typeof node?.value === 'object' ? 'other' : 'scalar') ?? {};
-  if (node === null) return `${name} is missing${inBrackets(allowedText(field))}`;
+  if (node === null) return `${name} is missing${inBrackets(allowedText(field), requiredKeysText(path))}`;
   if (!hasType(node.value, typeOf(field))) return `${name}: ${wrongType(node.value, field, path)}`;
   const found = describe(node.value, path);
   switch (issue.code) {

@@ -54,7 +54,7 @@ describe('an AWS spec', () => {
   });
 
   it.each([
-    ['without spec.aws', POOLS, '', /spec\.aws/],
+    ['without spec.aws', POOLS, '', /spec\.aws \(required keys: region, image, agent\)/],
     ['with zones of another region', '  managers: {count: 1, zones: [a]}', AWS, /not a zone in eu-west-3/],
     [
       'whose machines share addresses with its overlays',

@@ -29,7 +29,7 @@ it.each([
   ['program: docker', 'program: ../docker', '9:14 spec.cloud.program: "../docker" is not allowed'],
   ['program: docker', 'program: /tmp/docker', '9:14 spec.cloud.program: "/tmp/docker" is not allowed'],
   ['program: docker', 'program: docker.sh', '9:14 spec.cloud.program: "docker.sh" is not allowed'],
-  [GOOD.slice(GOOD.indexOf('  cloud:\n')), '', 'spec.provider: cloud requires spec.cloud'],
+  [GOOD.slice(GOOD.indexOf('  cloud:\n')), '', 'spec.provider: cloud requires spec.cloud (required key: program)'],
   ['{web: {size', '{wbe: {size', 'spec.cloud.pools.wbe: is not a pool of this cluster (allowed: managers, web)'],
   ['name: web, ', 'name: web, machine: {spot: true}, ', 'machine: applies only to provider aws: use spec.cloud.pools'],
   ['size: 2', 'size: {a: 1}', 'spec.cloud.pools.web.size'],

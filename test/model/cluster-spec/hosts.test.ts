@@ -78,5 +78,7 @@ it('a hosts spec with all defaults filled in is valid', () => {
 });
 
 it('a missing spec.hosts block is reported', () => {
-  expect(errors(GOOD.slice(0, GOOD.indexOf('  hosts:')))).toEqual(['5:13 spec.provider: hosts requires spec.hosts']);
+  expect(errors(GOOD.slice(0, GOOD.indexOf('  hosts:')))).toEqual([
+    '5:13 spec.provider: hosts requires spec.hosts (required key: machines)',
+  ]);
 });

@@ -26,7 +26,7 @@ describe('a validation error has the position of the mistake and the allowed val
     [
       '  managers:\n    count: 3\n',
       '',
-      '6:1 spec.managers is missing (allowed: the keys count, availability, zones, machine, nodeLabels)',
+      '6:1 spec.managers is missing (allowed: the keys count, availability, zones, machine, nodeLabels; required key: count)',
     ],
     ['count: 3', 'count: 3\n    count: 5', '14:5 duplicate key "count"'],
     ['{env: prod}', '{1: prod}', '5:12 the key 1 is not a string: put it in quotes'],
