@@ -3,6 +3,7 @@ import { badInput } from '../base/exit.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
 import { changeText, type SpecEdit, sizeChange } from './change-spec.ts';
+import { withEditorComment } from './editor-schema.ts';
 import { allLocatedSpecs, formatValidationErrors, type LocatedSpec, readSpecArgument } from './spec-files.ts';
 import { documentSpans, setInText, valueIn } from './yaml-edit/yaml-text.ts';
 
@@ -29,12 +30,17 @@ export interface SpecDraft {
 }
 
 /** Drafts `<specs>/<name>.yaml`. */
-export async function draftSpec(options: NewSpecOptions, { specs }: Paths, cwd: string): Promise<SpecDraft> {
+export async function draftSpec(options: NewSpecOptions, paths: Paths, cwd: string): Promise<SpecDraft> {
   const { name, from, instanceType } = options;
   const initialText = from === null ? minimalSpec(options) : await copySpecFrom(from, options, cwd);
   const { text } = changeText(initialText, name, options.changes);
   const typed = instanceType ? changeText(text, name, instanceTypeChanges(text, instanceType)).text : text;
-  return { name, path: join(specs, `${name}.yaml`), shown: `${name}.yaml`, text: typed };
+  return {
+    name,
+    path: join(paths.specs, `${name}.yaml`),
+    shown: `${name}.yaml`,
+    text: withEditorComment(typed, paths),
+  };
 }
 
 function instanceTypeChanges(text: string, value: string): readonly SpecEdit[] {

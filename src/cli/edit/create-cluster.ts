@@ -16,6 +16,7 @@ import type { Paths } from '../../model/paths.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import { printable } from '../../report/printable.ts';
+import { writeEditorSchema } from '../../spec-files/editor-schema.ts';
 import { draftSpec, type NewSpecOptions, type SpecDraft } from '../../spec-files/new-spec.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { describeSpecLocation, type LocatedSpec, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
@@ -67,6 +68,7 @@ export async function createCluster(
       `${error.message}\nWith spec.aws, this command only writes the spec, which must then be complete. To launch a cluster, omit spec.aws: use --tag and --load-balancer, and change other settings once it runs.`,
     );
   });
+  await writeEditorSchema(paths);
   const { provider, managers, workers } = spec.spec;
   const nodes = managers.count + workers.reduce((sum, pool) => sum + minCountOf(pool.count), 0);
   const displayPath = relative(context.cwd, path);

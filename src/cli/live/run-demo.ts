@@ -23,7 +23,7 @@ export async function runDemo(options: RunOptions, context: CliContext): Promise
   const program = isInClone(env) ? 'node bin/skep.js' : 'skep';
   print(
     context,
-    await writeDemo({ specsDir: specs, displayPath: relative(cwd, specs) || '.', probe, findExisting, program }),
+    await writeDemo({ paths: options.paths, displayPath: relative(cwd, specs) || '.', probe, findExisting, program }),
   );
   const controller = new AbortController();
   let drawing: Promise<void> | null = null;

@@ -2,9 +2,13 @@ import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join, sep } from 'node:path';
 import type { Paths } from '../../model/paths.ts';
 
+/** The JSON Schema that a new spec names for editors. */
+export const EDITOR_SCHEMA_FILE = 'clusterspec.json';
+
 /** What skep writes at the top of the state directory. A trailing `*` covers SQLite's journal files. */
 const STATE_ENTRIES = [
   'cloud',
+  EDITOR_SCHEMA_FILE,
   'docker-engine',
   'git',
   'history.sqlite*',

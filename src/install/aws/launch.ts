@@ -12,6 +12,7 @@ import {
 import type { FileDestination } from '../../spec-files/delivery/destination.ts';
 import { rememberPush } from '../../spec-files/delivery/last-push.ts';
 import { planFiles, publishPlannedFiles } from '../../spec-files/delivery/plan-files.ts';
+import { writeEditorSchema } from '../../spec-files/editor-schema.ts';
 import { saveSpec } from '../../spec-files/save-spec.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { versionOfRelease } from '../managers/release-source.ts';
@@ -86,6 +87,7 @@ export async function launch(plan: LaunchPlan, launcher: Launcher): Promise<Laun
     const provided = { region: account.region, accountId, image: platform.image, agent };
     const text = completeDraft(located, { ...provided, outputs: { ...outputs, SubnetIds } });
     await saveSpec({ ...located, before: null, after: text });
+    await writeEditorSchema(paths);
     located = locate(located, text);
     planned = await planFiles({ located, pushed: null, settings: request.settings.files, git: null }, paths, launcher);
   }

@@ -20,6 +20,7 @@ import { isAlive, readController } from '../../report/status-files.ts';
 import { plural } from '../../report/words.ts';
 import { changeText, type SpecEdit } from '../../spec-files/change-spec.ts';
 import { adoptionBlockersOf, describeSwarm } from '../../spec-files/describe-swarm.ts';
+import { withEditorComment, writeEditorSchema } from '../../spec-files/editor-schema.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { describeSpecLocation, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import type { DialogDeps } from '../dialog.ts';
@@ -118,7 +119,7 @@ async function adoptWithProvider(
   async function generate(): Promise<string> {
     const described = describeSwarm(name, { ...survey, ssh: relativizeSshPaths(survey.ssh, path, context.cwd) });
     const changes = await options.changesFor?.(checkSpec(displayPath, described, name));
-    return changeText(described, name, changes ?? []).text;
+    return withEditorComment(changeText(described, name, changes ?? []).text, paths);
   }
   const baseText = existing?.file.text ?? (await generate());
   const baseSpec = declared ?? checkSpec(displayPath, baseText, name);
@@ -160,6 +161,7 @@ async function adoptWithProvider(
   if (!isAlreadyAdopted) valueOrThrow(await provider.records.swap(adopted.ref.cluster, null, record, context.signal));
   await writeStacks(path, stacks.stacks);
   await saveSpec({ path, shown: displayPath, before: existing?.file.text ?? null, after: text, name });
+  if (!existing) await writeEditorSchema(paths);
   await confirmTakeovers(name, stacks, context);
   context.print(`Adopted ${name}.`);
   printNextSteps(name, stacks, context);

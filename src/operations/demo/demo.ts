@@ -1,8 +1,10 @@
 import { join } from 'node:path';
 import { createFile, replaceFile } from '../../base/replace-file.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
+import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
+import { withEditorComment, writeEditorSchema } from '../../spec-files/editor-schema.ts';
 import { readSpecDirectory } from '../../spec-files/spec-files.ts';
 import { type DemoStack, LOCAL_STACKS, SIMULATED_STACKS, WEB_SERVICE } from './demo-stacks.ts';
 import type { ExistingClusters } from './existing-clusters.ts';
@@ -24,8 +26,8 @@ export type DemoEnvironment =
   | { readonly provider: 'simulated'; readonly reason: string };
 
 export interface DemoOptions {
-  readonly specsDir: string;
-  /** A short form of `specsDir`, for display. */
+  readonly paths: Paths;
+  /** A short form of the specs directory, for display. */
   readonly displayPath: string;
   probe(): Promise<DemoEnvironment>;
   findExisting(): Promise<ExistingClusters>;
@@ -43,7 +45,8 @@ const WEB_IMAGES = { next: 'nginx:stable-alpine', crash: 'alpine:3', simulatedCr
  * the introductory lines to print: which provider was chosen, why, and what to try.
  */
 export async function writeDemo(options: DemoOptions): Promise<readonly string[]> {
-  const { specsDir, displayPath, probe, findExisting, program = 'skep' } = options;
+  const { paths, displayPath, probe, findExisting, program = 'skep' } = options;
+  const specsDir = paths.specs;
   const files = await readSpecDirectory(specsDir);
   if (files.length > 0) {
     const names = files.flatMap(({ documents }) => documents.map((document) => describeSpec(document)));
@@ -70,7 +73,8 @@ export async function writeDemo(options: DemoOptions): Promise<readonly string[]
     await createFile(join(specsDir, path), compose).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'EEXIST') throw error;
     });
-  await replaceFile(join(specsDir, 'demo.yaml'), await demoText(environment, stacks));
+  await replaceFile(join(specsDir, 'demo.yaml'), withEditorComment(await demoText(environment, stacks), paths));
+  await writeEditorSchema(paths);
   const file = printable(`${displayPath}/demo.yaml`);
   return [
     ...describeEnvironment(environment).map(printable),

@@ -31,7 +31,8 @@ describe('skep create', () => {
   it('writes a spec with the local provider by default, and warns when no controller is running', async () => {
     const harness = await createCliHarness();
     expect(await harness.run('create', 'demo', '--manager-size', '3', '--size', '5')).toBe(0);
-    expect(await read(harness, 'clusters/demo.yaml')).toBe(`apiVersion: skep/v1alpha1
+    expect(await read(harness, 'clusters/demo.yaml')).toBe(`# yaml-language-server: $schema=../.skep/clusterspec.json
+apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata:
   name: demo
@@ -64,7 +65,7 @@ spec:
     await put(harness.dir, 'base.yaml', SHOP);
     expect(await harness.run('create', 'two', '--from', 'base.yaml', '--size', '4', '--set', 'paused=true')).toBe(0);
     expect(await read(harness, 'clusters/two.yaml')).toBe(
-      `${SHOP.replace('name: shop', 'name: two').replace('count: 2', 'count: 4')}  paused: true\n`,
+      `# yaml-language-server: $schema=../.skep/clusterspec.json\n${SHOP.replace('name: shop', 'name: two').replace('count: 2', 'count: 4')}  paused: true\n`,
     );
   });
 

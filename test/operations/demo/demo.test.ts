@@ -28,10 +28,16 @@ const none = async () => ({ clusters: [], listError: null });
 const keeping = (list: Awaited<ReturnType<Records['list']>>) => async (kind: string) =>
   ({ records: { list: async () => (kind === 'local' ? list : ok([])) }, close: async () => {} }) as unknown as Provider;
 
+const pathsIn = (dir: string) => ({
+  specs: join(dir, 'clusters'),
+  status: join(dir, 'status'),
+  state: join(dir, '.skep'),
+});
+
 async function demoIn(world: DemoEnvironment) {
   const { dir } = await createCliHarness();
   const lines = await writeDemo({
-    specsDir: join(dir, 'clusters'),
+    paths: pathsIn(dir),
     displayPath: 'clusters',
     probe: async () => world,
     findExisting: none,
@@ -70,7 +76,8 @@ describe('the demo', () => {
       },
     ]);
     expect(text).toMatchInlineSnapshot(`
-      "# skep wrote this example because the directory was empty. Edit it, and skep applies the change.
+      "# yaml-language-server: $schema=../.skep/clusterspec.json
+      # skep wrote this example because the directory was empty. Edit it, and skep applies the change.
       apiVersion: skep/v1alpha1
       kind: ClusterSpec
       metadata:
@@ -112,9 +119,9 @@ describe('the demo', () => {
     const { dir } = await createCliHarness();
     await put(dir, 'clusters/a.yaml', 'metadata: {name: a}');
     const probe = () => Promise.reject(new Error('not to be asked'));
-    expect(
-      await writeDemo({ specsDir: join(dir, 'clusters'), displayPath: 'clusters', probe, findExisting: none }),
-    ).toEqual(['Declared in clusters: a (with errors).']);
+    expect(await writeDemo({ paths: pathsIn(dir), displayPath: 'clusters', probe, findExisting: none })).toEqual([
+      'Declared in clusters: a (with errors).',
+    ]);
   });
 
   it('is not written when the directory has lost the specs of running clusters', async () => {

@@ -62,6 +62,20 @@ A cluster is one YAML document, such as [these](../../manifests/examples), in a 
 \`[]\` stands for each entry of a list. Durations have the form \`30s\`, \`15m\`, \`1h30m\`, \`90d\`. A field without a default is off, empty or 0.
 ↻ marks a field whose change replaces machines.
 
+## Completion in an editor
+
+A spec that skep creates starts with this comment. Editors that use yaml-language-server, such as VS Code with the YAML extension, then complete keys and mark errors:
+
+\`\`\`yaml
+# yaml-language-server: $schema=../.skep/clusterspec.json
+\`\`\`
+
+The path is relative to the spec. git ignores \`.skep\`, so write the schema in each new clone, and again after you upgrade skep:
+
+\`\`\`sh
+mkdir -p .skep && skep schema > .skep/clusterspec.json
+\`\`\`
+
 ${texts.join('\n\n')}
 `;
 }
