@@ -21,6 +21,7 @@ export function factsFor(
     deletionsLastHour: context.ledger.countOthers(cluster, now),
     maxDeletions: context.maxDeletions,
     unreachableSince: unreachableSinceOf(previousStatus, context),
+    ...(context.succession && { succession: context.succession }),
     announced: {
       graceMs: context.deletionGraceMs,
       deletesAt: announcedDeletionTime(previousStatus, context.term, now),

@@ -4,6 +4,7 @@ import type { Failpoint } from '../base/failpoint.ts';
 import type { Authorship } from '../model/authorship.ts';
 import type { Declared } from '../model/declared.ts';
 import type { ClusterName, ProviderKind } from '../model/ids.ts';
+import type { Succession } from '../model/installed/succession.ts';
 import type { ClusterRecord, ManagingController } from '../model/record.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import type { Provider } from '../providers/provider.ts';
@@ -90,6 +91,8 @@ export interface Reconciliation extends ReconcileDeps {
   readonly lastPush?: StatusFile['status']['lastPush'];
   /** The roles of the installed copies, for the status. */
   readonly controllers?: StatusFile['status']['controllers'];
+  /** Set by the leader among the installed copies, for the planner. */
+  readonly succession?: Succession;
   /** Called when the intent is on the record, or when its cluster does not exist. */
   readonly intentDone: (id: string) => Promise<void>;
   /** Passes the record to the loop as it was read, before any write. Omitted if the loop does not need it. */

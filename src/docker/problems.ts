@@ -99,6 +99,9 @@ export const isNotInSwarm = (error: unknown): boolean => engineErrorIncludes(err
 export const isInNoSwarm = (error: unknown): boolean =>
   isNotInSwarm(error) || engineErrorIncludes(error, 'not a swarm manager. Use "docker swarm init"');
 
+/** moby, daemon/cluster/cluster.go: errNoManager from a worker. */
+export const isWorkerError = (error: unknown): boolean => engineErrorIncludes(error, "Worker nodes can't be used");
+
 /**
  * libnetwork, ipams: ErrIPAlreadyAllocated, a 403 at start: "Address already in use". The capital A distinguishes it
  * from a port conflict.

@@ -8,6 +8,7 @@ import type { VolumeCopy } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import { clearedBy, commandStep } from '../../model/diagnosis.ts';
 import type { Hold } from '../../model/hold.ts';
+import type { Succession } from '../../model/installed/succession.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
 import type { Wait } from '../../model/plan.ts';
 import type { Problem } from '../../model/problem.ts';
@@ -44,6 +45,8 @@ export interface PlanFacts {
   readonly isForecast?: true;
   /** The grace period of an unconfirmed deletion. Undefined if there is none, as in a forecast. */
   readonly announced?: DeletionAnnouncement;
+  /** Undefined unless this controller leads on one of the managers, and in a forecast. */
+  readonly succession?: Succession | undefined;
 }
 
 /** A pending deletion must be announced in the status for the whole grace period. */

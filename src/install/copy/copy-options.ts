@@ -7,7 +7,7 @@ import type { Inbox } from '../../controller/store/inbox.ts';
 import type { StateReplica } from '../../controller/store/state-replica.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { CopyReport } from '../../model/installed/copy-report.ts';
-import type { PublishRequest, PublishResult } from '../../model/installed/file-set.ts';
+import type { FileSetHead, PublishRequest, PublishResult } from '../../model/installed/file-set.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { LocalSwarm, OtherManagers } from '../../providers/installed.ts';
 import type { Peer } from './peer-watch.ts';
@@ -34,6 +34,10 @@ export interface ControllerRun {
   peers(): readonly Peer[];
   /** The managers whose copies have registered. A demoted manager is dropped. */
   copies(): readonly string[];
+  /** The files that the swarm names as current. Null if it names none. */
+  currentFiles(): FileSetHead | null;
+  /** Gives the lease up, and leaves it to the other copies for a while. */
+  handOver(): void;
   /** Passes on a record that the controller read or wrote. */
   rememberRecord(record: ClusterRecord): void;
   /** Call when the swarm responds and no recovery is in progress. */

@@ -47,6 +47,7 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
   const watch = createPeerWatch({
     ...options,
     record: record.get,
+    registered: () => Object.keys(link.view().state?.copies ?? {}),
     recordsOutdatedBefore: () => link.view().steadySince ?? startedAt,
     cursorFor: (peer) => replica.cursorFor(peer, supervisor.role() === null),
     onBatch: replicate,
@@ -73,7 +74,10 @@ export function createInstalledCopy(options: CopyOptions): InstalledCopy {
     link,
     isAppointed: appointment.isActive,
     activeFiles: files.active,
-    obstacle: (state) => obstacleTo(facts(), state, appointment.isActive()),
+    obstacle: (state) =>
+      supervisor.isYielding()
+        ? 'this copy has handed the lease over'
+        : obstacleTo(facts(), state, appointment.isActive()),
   });
 
   function highestTerm(): number {

@@ -22,7 +22,7 @@ export interface FileSyncOptions {
   readonly machine: string;
   readonly store: FileSetStore;
   readonly link: RaftLink;
-  readonly watch: Pick<PeerWatch, 'peers' | 'call'>;
+  readonly watch: Pick<PeerWatch, 'peers' | 'isRetiring' | 'call'>;
   readonly isLeading: () => boolean;
   readonly clock: Clock;
   readonly sink: EventSink;
@@ -103,14 +103,17 @@ export function createFileSync({ machine, store, link, watch, isLeading, clock, 
         const send = (inner: AbortSignal) => watch.call(peer.machine)({ kind: 'put-files', set }, inner);
         return withTimeout(clock, limitMs, signal, send).then(
           () => [],
-          (error) => [`${peer.machine}: ${describeError(error)}`],
+          (error) => [{ peer: peer.machine, reason: describeError(error) }],
         );
       }),
     );
-    const total = peers.length + 1;
-    const failed = failures.flat();
-    if (total - failed.length > total / 2) return null;
-    return `only ${total - failed.length} of ${total} managers stored the files (${failed.join('; ')})`;
+    const stored = peers.length + 1 - failures.flat().length;
+    // A retiring manager that is dead will never lead again.
+    const failed = failures.flat().flatMap(({ peer, reason }) => (watch.isRetiring(peer) ? [] : `${peer}: ${reason}`));
+    const total = stored + failed.length;
+    // A broken successor must not block the edit that calls the handover off. Every quorum includes one of any half.
+    if (watch.isRetiring(machine) ? stored >= total / 2 : stored > total / 2) return null;
+    return `only ${stored} of ${total} managers stored the files (${failed.join('; ')})`;
   }
 
   /** Returns null if another publication came first. */

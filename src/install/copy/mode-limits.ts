@@ -46,8 +46,15 @@ export function declaredFor(
   return listed;
 }
 
-/** Removes the steps that the run's mode does not allow. */
-export function limitedPlanner(planner: Planner, run: Pick<ControllerRun, 'mode' | 'markRecovered'>): Planner {
+/**
+ * Removes the steps that the run's mode does not allow. The copy on `machine` also never demotes its own manager: it
+ * hands the lease over, so that the demotion is done by a successor that has shown that it can lead.
+ */
+export function limitedPlanner(
+  planner: Planner,
+  run: Pick<ControllerRun, 'mode' | 'markRecovered' | 'handOver'>,
+  machine: string,
+): Planner {
   return {
     plan(declared, observed, facts) {
       const mode = run.mode();
@@ -59,7 +66,12 @@ export function limitedPlanner(planner: Planner, run: Pick<ControllerRun, 'mode'
         run.markRecovered();
       // Without a record the cluster was released, and the plan would create it again.
       const mayAct = record !== null && (mode === 'manage' || (mode === 'recover' && isRecovering));
-      return mayAct ? plan : { ...plan, batch: [], ...(plan.mayChangeRoutes && { mayChangeRoutes: false }) };
+      const demotesItself = plan.batch.some((step) => step.kind === 'demote' && step.hostname === machine);
+      const mustHandOver = mayAct && demotesItself && facts.succession?.successors.some((name) => name !== machine);
+      if (mustHandOver) run.handOver();
+      return mayAct && !mustHandOver
+        ? plan
+        : { ...plan, batch: [], ...(plan.mayChangeRoutes && { mayChangeRoutes: false }) };
     },
     forecast: (...args) => (run.mode() === 'manage' ? planner.forecast(...args) : null),
   };

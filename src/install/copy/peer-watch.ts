@@ -12,7 +12,7 @@ import { PEER_POLL_MS, PEER_REPORT_TTL_MS, PEER_TIMEOUT_MS, RECORD_POLL_MS } fro
 /** What a copy knows about another manager. Times are monotonic, and those of the request. */
 export interface Peer {
   readonly machine: string;
-  /** True if it is listed before this manager in the spec. */
+  /** True if it is listed before this manager in the spec. Retiring managers come last. */
   readonly isEarlier: boolean;
   /** The latest poll that has finished, successfully or not. Null if none has. */
   readonly polledAt: number | null;
@@ -30,6 +30,8 @@ export interface PeerWatchOptions {
   readonly machine: string;
   readonly others: OtherManagers;
   readonly record: () => ClusterRecord | null;
+  /** The managers whose copies are in the shared state. */
+  readonly registered: () => readonly string[];
   /** A record that was read before this time must be read again. */
   readonly recordsOutdatedBefore: () => number;
   readonly cursorFor: (peer: string) => Promise<ReplicationCursor>;
@@ -38,8 +40,10 @@ export interface PeerWatchOptions {
 }
 
 export interface PeerWatch {
-  /** The other managers in the spec, except lost ones. */
+  /** The other managers in the spec, and those that have left it but still run a copy, except lost ones. */
   peers(): readonly Peer[];
+  /** Whether the spec no longer lets this server be a manager. */
+  isRetiring(machine: string): boolean;
   call(peer: string): CallCopy;
   /** Starts the polls that are due. A slow peer does not delay the others. */
   tick(signal: AbortSignal): void;
@@ -62,11 +66,15 @@ export function createPeerWatch(options: PeerWatchOptions): PeerWatch {
   const results = new Map<string, PollResult>();
   const running = new Map<string, Promise<void>>();
 
+  const entries = () => record()?.spec.spec.hosts?.machines ?? [];
+
   function peers(): readonly Peer[] {
     const known = record();
     if (known === null) return [];
     const lost = lostManagersIn(known).map((manager): string => manager.machine);
-    const names = (known.spec.spec.hosts?.machines ?? []).flatMap(({ name, pool }) => (pool === MANAGERS ? name : []));
+    const declared = entries().flatMap(({ name, pool }) => (pool === MANAGERS ? name : []));
+    // During a change of the managers, only an old one may have the files.
+    const names = [...new Set([...declared, ...options.registered().toSorted()])];
     const position = names.includes(machine) ? names.indexOf(machine) : names.length;
     return names.flatMap((name, index) => {
       if (name === machine || lost.includes(name)) return [];
@@ -119,6 +127,7 @@ export function createPeerWatch(options: PeerWatchOptions): PeerWatch {
 
   return {
     peers,
+    isRetiring: (server) => !entries().some(({ name, pool }) => name === server && (pool ?? MANAGERS) === MANAGERS),
     call,
     poll,
     tick(signal) {

@@ -10,7 +10,7 @@ import type { FileSync } from './file-sync.ts';
 import type { LocalRecord } from './local-record.ts';
 import type { PeerWatch } from './peer-watch.ts';
 import { createTermInbox, type TermInbox } from './term-inbox.ts';
-import { OBSERVE_AFTER_MS, PEER_POLL_MS, SWARM_LEASE_TIMES } from './times.ts';
+import { OBSERVE_AFTER_MS, PEER_POLL_MS, SWARM_LEASE_TIMES, YIELD_MS } from './times.ts';
 
 /** How long a leader that stops waits for the standbys to fetch its last statuses. Part of the failover time. */
 const HANDOVER_TIMEOUT_MS = 700;
@@ -31,6 +31,8 @@ export interface SupervisorOptions extends Pick<CopyOptions, 'machine' | 'versio
 export interface Supervisor {
   role(): 'leader' | 'observer' | null;
   inbox(): TermInbox | null;
+  /** True shortly after this copy has handed the lease over. */
+  isYielding(): boolean;
   /** Returns when the leadership ends, or when this copy must give it up. */
   lead(leadership: Leadership): Promise<void>;
   /** Starts or stops observing, and ends a leadership that is no longer allowed. */
@@ -54,6 +56,7 @@ export function createSupervisor(options: SupervisorOptions): Supervisor {
   let leading: Term | null = null;
   let observing: { readonly stop: AbortController; readonly done: Promise<void> } | null = null;
   let leaderSeenAt = clock.monotonic();
+  let yieldsUntil = Number.NEGATIVE_INFINITY;
 
   function writer(): string {
     const { raft, now } = facts();
@@ -71,6 +74,13 @@ export function createSupervisor(options: SupervisorOptions): Supervisor {
     record: record.get,
     peers: watch.peers,
     copies: () => Object.keys(facts().raft.state?.copies ?? {}),
+    currentFiles: () => facts().raft.state?.files ?? null,
+    handOver() {
+      if (leading === null || leading.resign.signal.aborted) return;
+      sink.emit('SKP421', { what: `${machine} is about to be demoted, so another copy takes over first` });
+      yieldsUntil = clock.monotonic() + YIELD_MS;
+      leading.resign.abort();
+    },
     rememberRecord(found) {
       record.remember(found);
       resignIfRequired();
@@ -121,13 +131,13 @@ export function createSupervisor(options: SupervisorOptions): Supervisor {
     } finally {
       resign.abort();
       ended.abort();
-      await handOver();
+      await refreshStandbys();
       leading = null;
       leaderSeenAt = clock.monotonic();
     }
   }
 
-  async function handOver(): Promise<void> {
+  async function refreshStandbys(): Promise<void> {
     const reachable = watch.peers().filter(({ report }) => report !== null);
     const refreshAll = (signal: AbortSignal) =>
       Promise.allSettled(reachable.map((peer) => watch.call(peer.machine)({ kind: 'refresh', from: machine }, signal)));
@@ -151,6 +161,7 @@ export function createSupervisor(options: SupervisorOptions): Supervisor {
   return {
     role: () => (leading ? 'leader' : observing ? 'observer' : null),
     inbox: () => (leading?.resign.signal.aborted === false ? leading.inbox : null),
+    isYielding: () => clock.monotonic() < yieldsUntil,
     lead,
     review(signal) {
       resignIfRequired();

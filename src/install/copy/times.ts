@@ -32,6 +32,9 @@ export const RECORD_POLL_MS = 30_000;
 /** Timeout for sending or fetching a file set. */
 export const TRANSFER_TIMEOUT_MS = 30_000;
 
+/** A copy that has handed the lease over leaves it to the standbys for this long. They poll it every second. */
+export const YIELD_MS = 15_000;
+
 export const DISK_CHECK_MS = 3_000;
 /** A leader resigns once its disk has been unwritable for this long. With the handover, less than a lease time. */
 export const RESIGN_AFTER_MS = 10_000;

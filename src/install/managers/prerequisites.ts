@@ -72,3 +72,9 @@ export function missingPrerequisites(server: ServerFacts, needs: Needs): readonl
   ];
   return problems.flatMap((problem) => (problem ? [`${server.name}: ${problem}`] : []));
 }
+
+/** The leader can install only its own release, which is for the target `own`. */
+export const otherProcessor = ({ name, target }: ServerFacts, own: string): readonly string[] =>
+  target === null || target === own
+    ? []
+    : [`${name}: the server needs a release for ${target}, but the leader has ${own}`];

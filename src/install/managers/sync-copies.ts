@@ -10,7 +10,7 @@ import {
   verifyLogins,
 } from './access.ts';
 import { setUpCopy, uploadRelease } from './add-copies.ts';
-import { missingPrerequisites, type Needs } from './prerequisites.ts';
+import { missingPrerequisites, type Needs, otherProcessor } from './prerequisites.ts';
 import type { SkepRelease } from './release-source.ts';
 import { failuresOf, runOnServer, type ServerAccess } from './server-scripts.ts';
 import { type ManagerSurvey, type ServerFacts, surveyServers } from './survey.ts';
@@ -81,6 +81,8 @@ export interface SyncOptions extends CopiesState {
 
 export interface CopySyncResult {
   readonly installed: readonly string[];
+  /** Why the installation failed, by manager. */
+  readonly notInstalled: Readonly<Record<string, string>>;
   readonly removed: readonly string[];
   /** Servers that no longer accept the managers' keys, and need no further cleanup. */
   readonly retired: readonly string[];
@@ -105,6 +107,12 @@ export async function syncCopies(access: ServerAccess, options: SyncOptions): Pr
   async function forEach<T>(items: readonly T[], step: (item: T) => Promise<unknown>): Promise<void> {
     failures.push(...(await failuresOf(items, step)));
   }
+  const notInstalled: Record<string, string> = {};
+  const recordingFailure = (name: string, step: Promise<void>): Promise<void> =>
+    step.catch((error: Error) => {
+      notInstalled[name] = error.message.replaceAll(`${name}: `, '').replaceAll('\n', '; ');
+      throw error;
+    });
 
   await forEach(plan.remove, async ({ name }) => {
     await runOnServer(access, name, 'remove', { UNLESS_MANAGER: 'yes' });
@@ -122,7 +130,7 @@ export async function syncCopies(access: ServerAccess, options: SyncOptions): Pr
     copy?.current && !copy.isWiped && copy.publicKey ? [{ route: routeOf(name), publicKey: copy.publicKey }] : [],
   );
   const prepared: string[] = [];
-  await forEach(plan.install, async (server) => {
+  async function prepare(server: ServerFacts): Promise<void> {
     if (!server.copy?.current) {
       const problems = [...missingPrerequisites(server, options.needs), ...otherProcessor(server, options.target)];
       if (problems.length > 0) throw new CliError(problems.join('; '));
@@ -130,7 +138,8 @@ export async function syncCopies(access: ServerAccess, options: SyncOptions): Pr
     }
     keys.push(await setUpCopy(access, { ...server, route: routeOf(server.name) }, config, routes));
     prepared.push(server.name);
-  });
+  }
+  await forEach(plan.install, (server) => recordingFailure(server.name, prepare(server)));
   let isFullyConnected = true;
   // Also for existing copies: a server may have been down when a key was added.
   await forEach([keys], async () => {
@@ -145,11 +154,12 @@ export async function syncCopies(access: ServerAccess, options: SyncOptions): Pr
     isFullyConnected = unreachedTargets(reachability, plan.targets).length === 0;
     failures.push(...(await authorizeKeys(access, keys, plan.targets, reachability)));
   });
-  await forEach(prepared, async (name) => {
+  async function start(name: string): Promise<void> {
     await verifyLogins(access, [name], plan.targets);
     await runOnServer(access, name, 'start', { RELEASE: release.id });
     installed.push(name);
-  });
+  }
+  await forEach(prepared, (name) => recordingFailure(name, start(name)));
 
   const unreachable = survey.unreachable.filter(({ name }) => options.inUse.includes(name));
   const refusing = survey.unreachable.filter(
@@ -157,6 +167,7 @@ export async function syncCopies(access: ServerAccess, options: SyncOptions): Pr
   );
   return {
     installed,
+    notInstalled,
     removed,
     retired: [...retired, ...refusing.map(({ name }) => name).filter((name) => plan.revoke.includes(name))],
     failures,
@@ -170,8 +181,3 @@ function hasSettledRole({ name, role, copy }: ServerFacts, { declaredManagers, l
   if (role === 'unknown' && (copy || !inUse.includes(name))) return false;
   return lost.includes(name) || (role === 'manager') === declaredManagers.includes(name);
 }
-
-const otherProcessor = ({ name, target }: ServerFacts, own: string): readonly string[] =>
-  target === null || target === own
-    ? []
-    : [`${name}: the server needs a release for ${target}, but the leader has ${own}`];

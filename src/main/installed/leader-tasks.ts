@@ -16,10 +16,12 @@ export interface LeaderContext extends Installation {
   /** The file set that is in effect. */
   fileSet(): Promise<FileSet | null>;
   record(): ClusterRecord | null;
-  /** The other managers in the spec, except lost ones, with the reports of their copies. */
+  /** The other managers, except lost ones, with the reports of their copies. */
   peers(): readonly Peer[];
   /** Runs a script as root on a server of the spec, and returns its last line. */
   runScript(machine: string, script: string, limitMs: number, input?: Readable): Promise<string>;
+  /** Tells the planner why the latest installation of a copy failed, by manager. */
+  reportInstallFailures(failures: Readonly<Record<string, string>>): void;
   /** Shows a problem in the cluster's status until the same key is set to null. */
   notice(key: string, notice: Pick<Notice, 'what' | 'cure' | 'nextSteps'> | null): void;
   readonly clock: Clock;

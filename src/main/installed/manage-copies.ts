@@ -45,12 +45,20 @@ async function syncOnChanges(context: LeaderContext, connections: ReusedServers,
     if (key === last.key && clock.monotonic() < last.dueAt) continue;
     const result = await sync(state, connections, signal).catch((error: Error): CopySyncResult => {
       signal.throwIfAborted();
-      return { installed: [], removed: [], retired: [], failures: [error.message], isComplete: false };
+      return {
+        installed: [],
+        notInstalled: {},
+        removed: [],
+        retired: [],
+        failures: [error.message],
+        isComplete: false,
+      };
     });
     for (const what of result.installed) sink.emit('SKP521', { cluster, what });
     for (const what of result.removed) sink.emit('SKP522', { cluster, what });
     for (const { name, removedAt } of state.wanted.routes)
       if (result.retired.includes(name)) retired.add(`${name} ${removedAt}`);
+    context.reportInstallFailures(result.notInstalled);
     const problem = result.failures.join('; ');
     if (problem !== '' && problem !== last.problem) sink.emit('SKP523', { cluster, what: problem });
     const what = `skep cannot update its copies on the managers: ${problem}`;

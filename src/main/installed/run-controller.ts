@@ -4,7 +4,7 @@ import { describeError, type EventSink } from '../../base/events.ts';
 import { runGrantedTerm } from '../../controller/loop/controller.ts';
 import { PLANNER } from '../../controller/reconcile.ts';
 import type { FileSetStore } from '../../controller/store/file-sets.ts';
-import { controllerRoles } from '../../install/copy/controller-roles.ts';
+import { controllerRoles, trackSuccession } from '../../install/copy/controller-roles.ts';
 import { copyNotices } from '../../install/copy/copy-notices.ts';
 import type { ControllerRun } from '../../install/copy/copy-options.ts';
 import { createKeyFence, createRevocationCheck, type RevokeKeys } from '../../install/copy/key-fence.ts';
@@ -69,7 +69,9 @@ export async function runController(run: ControllerRun, deps: ControllerRunDeps)
     );
     return output.includes(KEY_REVOKED);
   }, clock);
-  const planner = limitedPlanner(PLANNER, run);
+  const planner = limitedPlanner(PLANNER, run, config.machine);
+  const succession = trackSuccession(run, config.machine);
+  let installFailures: Readonly<Record<string, string>> = {};
 
   async function notices(): Promise<Notice[]> {
     const hasHeartbeat = notifyFile !== undefined && (await readReceivers(notifyFile)).heartbeats.length > 0;
@@ -105,6 +107,9 @@ export async function runController(run: ControllerRun, deps: ControllerRunDeps)
         const record = run.record();
         if (record === null) throw new Error('the cluster record is not known yet');
         return tunnels.run(targetOn(machine, record), script, limitMs, signal, input);
+      },
+      reportInstallFailures(failures) {
+        installFailures = failures;
       },
       notice(key, notice) {
         if (notice)
@@ -153,6 +158,7 @@ export async function runController(run: ControllerRun, deps: ControllerRunDeps)
               writer: run.writer(),
               notices: await notices(),
               controllers: controllerRoles(run, config.machine),
+              ...(run.mode() === 'manage' && { succession: succession(clock.now(), installFailures) }),
               declared: async (read) => declaredFor(run, await context.declared(read), read),
               onRecordRead(found) {
                 if (found) run.rememberRecord(found);

@@ -62,10 +62,11 @@ export async function runInstalled(
   const copySink: EventSink = { emit: (code, data) => (SHARED_EVENTS.includes(code) ? sink : log).emit(code, data) };
   const engine = createHostEngine(undefined, clock);
   const tunnels = withOwnKey(createTunnels(clock), layout);
-  const others = createOtherManagers(tunnels, layout, clock);
   const files = await openFileSets(layout.files);
   const hostTexts = createDirectoryStore(join(paths.state, 'hosts'));
   const hostStore = createHostStore(hostTexts, createSshMachines(SPEC_INVENTORY_MESSAGES));
+  const swarm = createLocalSwarm(engine, config, hostStore);
+  const others = createOtherManagers(tunnels, layout, swarm.lastEntryOf, clock);
   const id = copyId(config.machine, deps.pid, random.id(4));
   const alerts = await openObserverAlerts(join(paths.state, 'observer-alerts.json'), statuses);
   const checkDisk = createDiskCheck(layout.home);
@@ -75,7 +76,7 @@ export async function runInstalled(
     ...config,
     id,
     version,
-    swarm: createLocalSwarm(engine, config, hostStore),
+    swarm,
     others,
     files,
     replica: alerts.extend(createStateReplica(paths, history)),

@@ -29,7 +29,11 @@ describe('an installed copy', () => {
     const markRecovered = (): void => {
       wasNoted = true;
     };
-    const planner = limitedPlanner({ plan, forecast: () => null }, { mode: () => mode, markRecovered });
+    const planner = limitedPlanner(
+      { plan, forecast: () => null },
+      { mode: () => mode, markRecovered, handOver() {} },
+      'm1',
+    );
     const observed = anObserved({ record: ok(found), swarm: ok(aSwarm()) });
     expect(planner.plan({} as never, observed, { term: 1 } as never).batch).toHaveLength(steps);
     expect(wasNoted).toBe(isRecovered);

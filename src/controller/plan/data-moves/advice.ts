@@ -112,7 +112,8 @@ function manualMoveAdvice(
   const hasOtherData = items.some(({ name }) => !movable.some(({ localData }) => localData.includes(name)));
   const steps = [
     ...moves
-      .slice(0, MAX_LISTED_MOVES)
+      // No rollout moves the data of a user's server, so the operator plans the downtime of all its moves.
+      .slice(0, usesExistingMachines(situation.desired.spec.spec.provider) ? undefined : MAX_LISTED_MOVES)
       .map(({ service, to }, i) =>
         commandStep(
           i === 0 ? 'move the data: ' : `also move the data of ${service}: `,

@@ -190,7 +190,7 @@ export function makeForecast(
   baseFacts: PlanFacts,
   maxWork: number = FORECAST_WORK.forPlan,
 ): Forecast {
-  const facts: PlanFacts = { ...baseFacts, isForecast: true };
+  const facts: PlanFacts = { ...baseFacts, isForecast: true, succession: undefined };
   const first = planCluster(declared, observed, facts);
   const durations = observed.record.ok ? (observed.record.value?.durations ?? {}) : {};
   const batches: (readonly ForecastStep[])[] = [];

@@ -3,6 +3,7 @@ import type { DesiredPool } from '../../../model/desired.ts';
 import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
+import { runsOnManagers } from '../../../model/installed/layout.ts';
 import type { Step } from '../../../model/step.ts';
 import { hasRaftChunkBug, RAFT_CHUNK_BYTES } from '../../../model/swarm/engine-bugs.ts';
 import {
@@ -26,6 +27,7 @@ import {
   type Situation,
   SLOW_RECHECK_MS,
 } from '../situation.ts';
+import { awaitsSuccessor, planHandoverWait, stayingManagers } from '../succession.ts';
 import { handoverWait } from './handover.ts';
 import { raftLogWait } from './raft-log.ts';
 
@@ -220,10 +222,11 @@ function withoutStopAtTwo({ record, desired, swarm }: LiveSituation, retiring: r
  * @param retiring managers that leave Raft once they have been replaced
  */
 export function planPromotions(
-  { desired, record, swarm }: LiveSituation,
+  situation: LiveSituation,
   nodes: readonly Node[],
   retiring: readonly Node[],
 ): readonly Step[] {
+  const { desired, record, swarm, facts } = situation;
   const declared = desired.pools[0].count;
   const raft = raftOf(swarm.members);
   const vacancies = declared - raft.n - raft.promoting.length;
@@ -242,11 +245,14 @@ export function planPromotions(
   // Two managers lose their quorum if either fails, so a working worker waits until the third server has joined.
   const wouldStopAtTwo = declared > 1 && raft.n + eligible.length === 2;
   const candidates = [...eligible.filter(isJoining), ...eligible.filter((m) => !isJoining(m) && !wouldStopAtTwo)];
-  const isReplacing = raft.n === declared && retiring.length > 0;
+  // If all managers leave and fewer follow, none could be demoted before the controller has a new manager to move to.
+  const hasController = facts.succession !== undefined || runsOnManagers(desired.spec);
+  const seats = hasController && stayingManagers(situation).length === 0 ? Math.max(declared, raft.n) : declared;
+  const isReplacing = raft.n === seats && retiring.length > 0;
   const isBeingCreated = record.firstReadyAt === null && vacancies > 0;
   const maxPromotions = isBeingCreated
     ? vacancies
-    : !isManagerChangeInProgress(raft) && mayPromote(raft, declared, isReplacing)
+    : !isManagerChangeInProgress(raft) && mayPromote(raft, seats, isReplacing)
       ? 1
       : 0;
   return candidates.slice(0, Math.max(0, maxPromotions)).map((member) => ({
@@ -298,6 +304,10 @@ export function planManagerChanges(
       ? []
       : blockedDemotionHolds(planDemotion(situation.record.cluster, retiring, pool, swarm), retiringHold);
   const holds = [...dead.holds, ...demotion.holds, ...deferredHolds];
+  if (demotion.steps.length > 0 && awaitsSuccessor(situation, [...due, ...retiring])) {
+    const handover = planHandoverWait(situation, [...due, ...retiring]);
+    return { steps: [], holds: [...holds, ...handover.holds], waits: [...dead.waits, ...handover.waits] };
+  }
   const catchUpWait = handoverWait(demotion.steps, situation);
   return catchUpWait
     ? { steps: [], holds, waits: [...dead.waits, catchUpWait] }

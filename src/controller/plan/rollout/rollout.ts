@@ -7,6 +7,7 @@ import type { CheckedNode } from '../healing/circuit-breaker.ts';
 import { type LeavingNode, manualAvailabilityHold, type Retiring } from '../leaving-nodes.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 import type { LiveSituation, PartialPlan, Situation } from '../situation.ts';
+import { awaitsSuccessor } from '../succession.ts';
 import { type DataTurn, type DataTurnInput, withDataSurgeDeclared } from './data-turn.ts';
 import { withExpectedPorts } from './expected-ports.ts';
 import { planHoldBack } from './hold-back.ts';
@@ -130,16 +131,19 @@ export function planRollout<Turn extends DataTurn>(
   );
   const undeclared = planUndeclared(nodes, pools, windowHold === null);
   const hasDeferredRemovals = poolPlans.some((plan) => plan.kept > 0) || undeclared.kept > 0;
+  // No reboot or upgrade starts while the controller moves to a new manager.
+  const maintenanceGate = (input: GateInput): RolloutGate =>
+    awaitsSuccessor(situation) ? CLOSED_GATE : gateOf(situation, input);
   // No engine is stopped while a server is rebooting.
   const upgrades = restartState.inProgress
     ? NO_UPGRADES
     : planInPlaceUpgrades(situation, pools, (pool) => {
         const isCanary = pool.poolNodes.every(isStale);
-        return gateOf(situation, { ...checks, pool: pool.pool, isCanary, isCanaryNewest: false });
+        return maintenanceGate({ ...checks, pool: pool.pool, isCanary, isCanaryNewest: false });
       });
   const isUpgrading = upgrades.leavingNodes.length + upgrades.waits.length > 0;
   const restarts = planRestarts(situation, pools, restartState, isUpgrading, ({ pool }, isRequested) =>
-    gateOf(situation, { ...checks, pool, isCanary: false, isCanaryNewest: false, isAsked: isRequested }),
+    maintenanceGate({ ...checks, pool, isCanary: false, isCanaryNewest: false, isAsked: isRequested }),
   );
   const departing = new Set(poolPlans.flatMap((plan) => plan.leavingNodes.map(({ node }) => node)));
   const leavingNodes = [

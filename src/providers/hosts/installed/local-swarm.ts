@@ -1,7 +1,9 @@
 import { fail, ok } from '../../../base/result.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { EngineError } from '../../../docker/engine-error.ts';
-import { isInNoSwarm, toProblem, tryEngineCall } from '../../../docker/problems.ts';
+import { isInNoSwarm, isWorkerError, toProblem, tryEngineCall } from '../../../docker/problems.ts';
+import type { HostEntry } from '../../../model/cluster-spec/hosts-schema.ts';
+import { parseSshMachines, type SshMachine } from '../../../model/hosts/ssh-machines.ts';
 import { LEASE_CONFIG_NAME } from '../../../model/installed/layout.ts';
 import { type SharedState, sharedStateSchema } from '../../../model/installed/shared-state.ts';
 import { readRecord } from '../../../model/read-record.ts';
@@ -26,15 +28,21 @@ interface Node {
  * The shared state is a label of a swarm config. Raft compares the config's version on each update.
  * @param store has the record as this copy last wrote it, for a start while the engine is down
  */
-export function createLocalSwarm(engine: Engine, whose: RecordOwner, store: Pick<HostStore, 'copyOf'>): LocalSwarm {
+export function createLocalSwarm(
+  engine: Engine,
+  whose: RecordOwner,
+  store: Pick<HostStore, 'copyOf'>,
+): LocalSwarm & { lastEntryOf(machine: string): HostEntry | undefined } {
+  /** The swarm stores the last entry of every server beside the record, also after the server has left the spec. */
+  let servers: readonly SshMachine[] = [];
+
   async function findConfig(signal: AbortSignal): Promise<Config | null> {
     const query = { filters: { name: [LEASE_CONFIG_NAME] } };
     try {
       const found = await engine.call<readonly Config[]>({ method: 'GET', path: '/configs', query }, signal);
       return found.find(({ Spec }) => Spec.Name === LEASE_CONFIG_NAME) ?? null;
     } catch (error) {
-      // moby, daemon/cluster/cluster.go: errNoManager.
-      const isWorker = error instanceof EngineError && error.message.includes("Worker nodes can't be used");
+      const isWorker = isWorkerError(error);
       throw isWorker || isInNoSwarm(error) ? new NotAManagerError(isWorker) : error;
     }
   }
@@ -58,10 +66,12 @@ export function createLocalSwarm(engine: Engine, whose: RecordOwner, store: Pick
   async function storedRecord(signal: AbortSignal): Promise<string | null> {
     const labels = labelsOf(await readRecordConfig(engine, signal));
     const isOwn = labels[LABEL.owner] === whose.owner && labels[LABEL.cluster] === whose.cluster;
+    if (isOwn) servers = parseSshMachines(labels[LABEL.hosts] ?? '') ?? servers;
     return (isOwn && labels[LABEL.record]) || null;
   }
 
   return {
+    lastEntryOf: (machine) => servers.find(({ line }) => line.name === machine)?.line,
     async read(signal) {
       const config = await findConfig(signal);
       return { state: config && stateIn(config), replace: (next, inner) => replace(config, next, inner) };

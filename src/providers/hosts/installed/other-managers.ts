@@ -6,6 +6,7 @@ import { describeError } from '../../../base/events.ts';
 import { ConnectionClosedError, createJsonLinesClient, type JsonLinesClient } from '../../../base/json-lines.ts';
 import { shellQuote } from '../../../base/shell-quote.ts';
 import { createEngine } from '../../../docker/engine.ts';
+import type { HostEntry } from '../../../model/cluster-spec/hosts-schema.ts';
 import type { InstalledLayout } from '../../../model/installed/layout.ts';
 import { type CallCopy, MAX_MESSAGE_BYTES } from '../../../model/installed/protocol.ts';
 import { readRecord } from '../../../model/read-record.ts';
@@ -20,10 +21,13 @@ import { KEY_REVOKED } from './revoke-keys.ts';
 
 const FORWARD_TIMEOUT_MS = 5_000;
 
-/** A manager's copy must be reachable while its Docker is not, hence `mayUseClient`. */
-export function targetOn(machine: string, { spec }: ClusterRecord): SshTarget {
+/**
+ * A manager's copy must be reachable while its Docker is not, hence `mayUseClient`.
+ * @param lastEntry is used if the server has left the spec
+ */
+export function targetOn(machine: string, { spec }: ClusterRecord, lastEntry?: HostEntry): SshTarget {
   const { hosts } = spec.spec;
-  const entry = hosts?.machines.find(({ name }) => name === machine);
+  const entry = hosts?.machines.find(({ name }) => name === machine) ?? lastEntry;
   if (!hosts || !entry) throw new Error(`${machine} has no entry in spec.hosts.machines`);
   return { name: machine, ssh: entry.ssh, hostKey: entry.hostKey, options: hosts.ssh, mayUseClient: true };
 }
@@ -32,6 +36,7 @@ export function targetOn(machine: string, { spec }: ClusterRecord): SshTarget {
 export function createOtherManagers(
   tunnels: Tunnels,
   layout: InstalledLayout,
+  lastEntryOf: (machine: string) => HostEntry | undefined,
   clock: Clock,
 ): OtherManagers & { close(): void } {
   /** By machine. A client lasts as long as its SSH connection. */
@@ -75,7 +80,7 @@ export function createOtherManagers(
   return {
     copyOn: (machine, record) =>
       (async (request, signal) => {
-        const control = await tunnels.controlPath(targetOn(machine, record), signal);
+        const control = await tunnels.controlPath(targetOn(machine, record, lastEntryOf(machine)), signal);
         let entry = clients.get(machine);
         if (entry?.control !== control) {
           entry?.client.close();
@@ -85,7 +90,7 @@ export function createOtherManagers(
         return entry.client.call(request, signal);
       }) as CallCopy,
     async recordOn(machine, record, signal) {
-      const target = targetOn(machine, record);
+      const target = targetOn(machine, record, lastEntryOf(machine));
       const engine = createEngine({ clock, poolSize: 1, connect: (inner) => tunnels.connect(target, inner) });
       try {
         const copy = await readCopy(engine, record, signal);

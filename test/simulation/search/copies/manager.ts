@@ -5,6 +5,7 @@ import type { VirtualClock } from '../../../../src/base/virtual-clock.ts';
 import type { FileSetStore } from '../../../../src/controller/store/file-sets.ts';
 import type { StateReplica } from '../../../../src/controller/store/state-replica.ts';
 import { createInstalledCopy, type InstalledCopy } from '../../../../src/install/copy/copy.ts';
+import type { ControllerRun } from '../../../../src/install/copy/copy-options.ts';
 import { type FileSet, type FileSetHead, fileSetId, headOf } from '../../../../src/model/installed/file-set.ts';
 import type { CallCopy } from '../../../../src/model/installed/protocol.ts';
 import { copyId } from '../../../../src/model/installed/shared-state.ts';
@@ -31,6 +32,8 @@ export interface Manager {
   readonly server: Server;
   readonly files: FileSetStore;
   process(): SimulatedProcess | null;
+  /** The latest period in which its copy ran the controller. */
+  controllerRun(): ControllerRun | null;
   /** Rejects if the process is down, or dies. */
   readonly call: CallCopy;
   /** Starts the process if it should be running. */
@@ -70,6 +73,7 @@ export function createManager({ world, server, managerOf, checker, guard, clock,
   });
   let isSole = false;
   let lives = 0;
+  let latestRun: ControllerRun | null = null;
   let downUntil = 0;
   let running: { process: SimulatedProcess; copy: InstalledCopy; stop: AbortController } | null = null;
 
@@ -148,8 +152,18 @@ export function createManager({ world, server, managerOf, checker, guard, clock,
         },
       },
       checkDisk: async () => (world.has(server, 'disk') ? 'the disk is full' : null),
-      work: (run) =>
-        work(run, { world, server, process, files, checker, revokesKeys: guard === 'keys', clock: process.clock }),
+      work(run) {
+        latestRun = run;
+        return work(run, {
+          world,
+          server,
+          process,
+          files,
+          checker,
+          revokesKeys: guard === 'keys',
+          clock: process.clock,
+        });
+      },
       clock: process.clock,
       random,
       sink: { emit: (code, data) => sink.emit(code, { ...data, id }) },
@@ -164,6 +178,7 @@ export function createManager({ world, server, managerOf, checker, guard, clock,
     server,
     files,
     process: () => alive()?.process ?? null,
+    controllerRun: () => latestRun,
     call: ((request, signal) =>
       new Promise((resolve, reject) => {
         const target = alive();

@@ -39,7 +39,7 @@ export function createWorld(names: readonly string[], clock: VirtualClock, rando
     apiVersion: 'skep/v1alpha1',
     kind: 'ClusterSpec',
     metadata: { name: 'demo' },
-    spec: { provider: 'hosts', managers: { count: names.length }, hosts: { machines } },
+    spec: { provider: 'hosts', managers: { count: names.length === 2 ? 1 : names.length }, hosts: { machines } },
   });
   const record = aRecord({ spec, writer: '0.7' });
   const raft: Raft = { members: names, state: null, version: 0, record, leader: names[0] ?? null, electedAt: 0 };
