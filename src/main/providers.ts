@@ -68,6 +68,8 @@ export async function buildProvider(kind: ProviderKind, deps: ProviderDeps, log?
         failpoint,
         specs: deps.specs,
         textStore: await openHostTexts(deps),
+        lastManagers: async (cluster) =>
+          (await import('../install/managers/last-managers.ts')).readLastManagers(cluster, deps),
       });
     }
     case 'local': {

@@ -22,8 +22,11 @@ interface Session {
 
 /** Shell access to the servers of one cluster, by machine name. Every method rejects with a user-facing message. */
 export interface Servers {
-  /** Makes a server reachable that the spec does not list. Has no effect if the name is known. */
-  add(entry: ServerEntry): void;
+  /**
+   * Makes a server reachable that the spec does not list. Has no effect if the name is known. With `isFormer`, only a
+   * recorded host key is accepted: the entry's, or else the one in known_hosts.
+   */
+  add(entry: ServerEntry & { readonly isFormer?: true }): void;
   /** Returns the script's complete output. */
   run(machine: string, request: ScriptRequest, signal: AbortSignal): Promise<string>;
   /** Returns the script's exit code, or null if the connection was lost first. */

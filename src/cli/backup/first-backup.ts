@@ -91,7 +91,7 @@ export async function takeFirstBackup(request: FirstBackup, paths: Paths, contex
   for (const service of services)
     codes.push(
       runsOnManagers(spec)
-        ? await forwardCommand(installed, command, ['backup', name, service, ...limit], context)
+        ? await forwardCommand(installed, command, ['backup', name, service, ...limit], paths, context)
         : await saveService(name, service, { wait: true, ...(timeoutMs && { timeout: timeoutMs }) }, paths, context),
     );
   if (omitted.length > 0)

@@ -34,7 +34,7 @@ function retryStack({ request: { cluster }, paths, located, spec, stack }: Deplo
   const installed = { name: cluster, document: { spec, path: located.file.path } };
   return runsOnManagers(spec)
     ? lendTerminal(context.stderr, () =>
-        forwardCommand(installed, new Command('retry'), ['retry', cluster, '--stack', stack.name], context),
+        forwardCommand(installed, new Command('retry'), ['retry', cluster, '--stack', stack.name], paths, context),
       )
     : requestRetry(cluster, `stack/${stack.name}`, paths, context);
 }

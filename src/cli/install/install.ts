@@ -10,11 +10,12 @@ import { managerDestination } from '../../install/managers/manager-files.ts';
 import { leaseWarnings } from '../../install/managers/prerequisites.ts';
 import { deliverQueuedRequests, isTakeover, queuedRequests } from '../../install/managers/queued-requests.ts';
 import { versionOfRelease } from '../../install/managers/release-source.ts';
+import { restoreCurrentFiles } from '../../install/managers/restore-files.ts';
 import { routeFiles } from '../../install/managers/routes.ts';
 import { onEach, runOnServer } from '../../install/managers/server-scripts.ts';
 import { needsUpgrade, upgrade } from '../../install/managers/upgrade.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
-import type { ClusterName } from '../../model/ids.ts';
+import { type ClusterName, MANAGERS } from '../../model/ids.ts';
 import { LEASE_CONFIG_NAME } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
@@ -69,7 +70,10 @@ export async function install(
     const leader = await applyPlan(opened, plan, options, paths, context).catch((error: unknown) => {
       throw withResumeHint(error);
     });
-    const standbys = plan.targets.map(({ server }) => server.name).filter((name) => name !== leader.machine);
+    // A manager that has left the spec is about to lose its copy.
+    const standbys = plan.targets
+      .map(({ server }) => server.name)
+      .filter((name) => name !== leader.machine && opened.machines.some((each) => each.name === name));
     const others = standbys.length === 0 ? 'there is no standby' : `standby: ${standbys.join(', ')}`;
     print(context, [
       `✓ skep ${leader.report?.version} manages ${cluster} from ${leader.machine} (${others}). You can switch this computer off.`,
@@ -141,7 +145,20 @@ async function applyPlan(
   const { cluster, located } = opened;
   const { targets, reached } = plan;
   const names = targets.map(({ server }) => server.name);
-  const managers: Managers = { ...opened, machines: names.map((name) => ({ name, pool: null })) };
+  const withNames = (some: readonly string[]): Managers => ({
+    ...opened,
+    machines: some.map((name) => ({ name, pool: null })),
+  });
+  const managers = withNames(names);
+  // As soon as a declared manager runs a working copy, the controller may demote the others and remove theirs.
+  const declared = names.filter((name) =>
+    opened.machines.some((each) => each.name === name && (each.pool ?? MANAGERS) === MANAGERS),
+  );
+  const staying = declared.length > 0 ? declared : names;
+  const awaited = {
+    required: withNames(staying),
+    retiring: withNames(names.filter((name) => !staying.includes(name))),
+  };
 
   printStderr(context, 'Copying the release');
   await onEach(targets, ({ server, release }) => uploadRelease(opened, server, release));
@@ -164,17 +181,24 @@ async function applyPlan(
   const { path, shown, text } = located.file;
   await saveSpec({ path, shown, before: text, after: plan.specText, name: cluster });
   const isUpgrade = targets.some(needsUpgrade);
+  // An upgrade needs a leader, and no copy leads without the current files.
+  if (!plan.isFirst) await restoreCurrentFiles(opened, null, context);
   // The upgrade goes first, because it may be the repair of a release that does not run.
   const upgradeContext = { ...context, onProgress: (line: string) => printStderr(context, line) };
   if (isUpgrade && !plan.isFirst) await upgrade(managers, targets, minReadyMs, upgradeContext);
 
   printStderr(context, 'Sending the files');
-  const running = await waitForCopies(managers, context, ({ report }) => (report ? null : 'skep is not running'));
-  await publishFiles(opened, running.machine, plan, paths, context);
+  const running = await waitForCopies(awaited, context, ({ report }) => (report ? null : 'skep is not running'));
+  const receiver = running.copies.find(
+    ({ machine, report }) =>
+      staying.includes(machine) && report?.files?.sequence === running.best.report?.files?.sequence,
+  );
+  await publishFiles(opened, (receiver ?? running.best).machine, plan, paths, context);
   if (isUpgrade && plan.isFirst) await upgrade(managers, targets, minReadyMs, upgradeContext);
-  if (!plan.isFirst) await verifyLogins(opened, names, reached);
+  const remaining = reached.filter(({ name }) => opened.machines.some((each) => each.name === name));
+  if (!plan.isFirst) await verifyLogins(opened, staying, remaining);
   printStderr(context, 'Waiting for the leader');
-  const leader = await waitForCopies(managers, context, problemOf);
+  const { best: leader } = await waitForCopies(awaited, context, problemOf);
   await deliverQueuedRequests(opened, leader.machine, paths, context);
   return leader;
 }
@@ -192,9 +216,11 @@ export async function publishFiles(
 
 /** Waits until every server in the manager pool runs a working leader or standby. The leader may first have to install them. */
 export async function waitForControllers(managers: Managers, timeoutMs: number, context: CliContext): Promise<void> {
-  await waitForCopies(managers, context, problemOf, Math.max(timeoutMs, HEALTH_TIMEOUT_MS)).catch((error: unknown) => {
-    throw withResumeHint(error);
-  });
+  await waitForCopies({ required: managers }, context, problemOf, Math.max(timeoutMs, HEALTH_TIMEOUT_MS)).catch(
+    (error: unknown) => {
+      throw withResumeHint(error);
+    },
+  );
 }
 
 /** Why a copy is not yet a working leader or standby. */
@@ -206,17 +232,19 @@ function problemOf({ report, machine, hasCurrentStatus }: ManagerCopy, leader: M
   return machine === leader.machine && !hasCurrentStatus ? 'the leader has not completed a reconciliation' : null;
 }
 
-/** Waits until `check` finds no problem with any copy, and returns the leader or else another copy. */
+/** Waits until `check` finds no problem with any required copy. `best` is the leader, or else another copy. */
 async function waitForCopies(
-  managers: Managers,
+  { required, retiring }: { readonly required: Managers; readonly retiring?: Managers },
   context: CliContext,
   check: (copy: ManagerCopy, leader: ManagerCopy | null) => string | null,
   timeoutMs = HEALTH_TIMEOUT_MS,
-): Promise<ManagerCopy> {
+): Promise<{ readonly best: ManagerCopy; readonly copies: readonly ManagerCopy[] }> {
   const { clock, signal } = context;
   const deadline = clock.monotonic() + timeoutMs;
   for (;;) {
-    const { copies, failures, leader, best } = await findCopies(managers, context, { all: true });
+    const { copies, failures, ...found } = await findCopies(required, context, { all: true });
+    const leader = found.leader ?? (retiring ? (await findCopies(retiring, context, { all: true })).leader : null);
+    const best = leader ?? found.best;
     const problems = [
       ...failures,
       ...copies.flatMap((copy) => {
@@ -224,7 +252,7 @@ async function waitForCopies(
         return problem === null ? [] : [`${copy.machine}: ${problem}`];
       }),
     ];
-    if (best && problems.length === 0) return best;
+    if (best && problems.length === 0) return { best, copies };
     if (clock.monotonic() >= deadline)
       throw new CliError(
         [

@@ -13,6 +13,7 @@ import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { waitForCopy } from '../remote/find-leader.ts';
+import { handoverCheck } from './check-handover.ts';
 import { firewallReminder } from './firewall-reminder.ts';
 import { withServers } from './open-servers.ts';
 
@@ -39,10 +40,12 @@ export async function withReleaseStore<T>(
     const known = opened.machines.find(({ name }) => name === context.mirror?.leaderOf(cluster));
     const machine = known?.name ?? (await waitForCopy(opened, context)).machine;
     let reminder: readonly string[] = [];
+    const checkHandover = handoverCheck(opened, machine, context);
     /** The spec may add a server, to which the managers need access. */
     async function extra(before: Files, sent: LocatedSpec | null): Promise<Files> {
       // A clone that is behind sends the controller's spec, and does not know which servers that lists.
       if (!isDeepStrictEqual(sent?.document.spec?.spec.hosts?.machines, opened.machines)) return {};
+      if (sent) await checkHandover(before, sent);
       const { routes, failures } = await updateRoutes(opened, routesIn(before), machine, context);
       reminder = await firewallReminder(opened, machine, { before: routesIn(before), after: routes });
       for (const failure of failures) printStderr(context, printable(failure));

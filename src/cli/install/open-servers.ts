@@ -15,6 +15,8 @@ import { remoteSpecErrors } from '../remote/misrouted-request.ts';
 export interface OpenServers extends ServerAccess {
   readonly located: LocatedSpec;
   readonly spec: ClusterSpec;
+  /** Has the managers that this directory last reached. */
+  readonly paths?: Paths;
   readonly machines: NonNullable<ClusterSpec['spec']['hosts']>['machines'];
 }
 
@@ -36,7 +38,7 @@ export async function withServers<T>(
     throw badInput(`${cluster} has provider ${provider}, but skep runs on the managers only with provider hosts.`);
   const servers = await context.servers({ spec, path: located.file.path });
   try {
-    return await use({ cluster, servers, signal: context.signal, located, spec, machines: hosts.machines });
+    return await use({ cluster, servers, signal: context.signal, located, spec, machines: hosts.machines, paths });
   } finally {
     await servers.close();
   }

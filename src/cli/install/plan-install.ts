@@ -1,15 +1,18 @@
 import { badInput, CliError } from '../../base/exit.ts';
 import { probeReachability, type Reachability, unreachedTargets } from '../../install/managers/access.ts';
-import { findCopies, type Managers } from '../../install/managers/find-copies.ts';
+import { findCopies, type Managers, restoreEntryAdvice } from '../../install/managers/find-copies.ts';
 import { checkGitAccess } from '../../install/managers/git-access.ts';
 import { readFileSet } from '../../install/managers/manager-files.ts';
 import { missingPrerequisites, snapServers } from '../../install/managers/prerequisites.ts';
 import { findRelease, type SkepRelease, versionOfRelease } from '../../install/managers/release-source.ts';
 import { mergeRoutes, routesIn } from '../../install/managers/routes.ts';
-import { type ServerFacts, surveyServers } from '../../install/managers/survey.ts';
+import type { ServerFacts } from '../../install/managers/survey.ts';
+import { surveyWithFormerManagers } from '../../install/managers/survey-former.ts';
+import { isLeaseRenewed } from '../../install/managers/uninstall-checks.ts';
 import { SKEP } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import type { FileSet, Files } from '../../model/installed/file-set.ts';
+import { isSwarmLeasePlace, runsOnManagers } from '../../model/installed/layout.ts';
 import { PUSHED_PATHS, type SshRoute } from '../../model/installed/routes.ts';
 import type { Paths } from '../../model/paths.ts';
 import { usesSops } from '../../spec-files/delivery/cluster-files.ts';
@@ -58,14 +61,21 @@ export async function planInstall(
   context: CliContext,
 ): Promise<InstallPlan> {
   const { cluster, machines, located, spec } = opened;
-  const { reached, unreachable } = await surveyServers(opened, machines, { withOwner: true });
+  const { reached, unreachable, unreachableFormer } = await surveyWithFormerManagers(opened);
   const isInManagerPool = (name: string): boolean =>
     machines.some((machine) => machine.name === name && machine.pool === MANAGERS);
   const snaps = snapServers(reached.filter(({ name }) => isInManagerPool(name)));
   if (snaps.length > 0) throw cannotInstall(snaps);
   const owner = reached.find(({ recordOwner }) => recordOwner !== null)?.recordOwner ?? null;
-  if (owner === null && unreachable.length > 0) throw cannotInstall(unreachable.map(({ reason }) => reason));
+  const silent = [...unreachable, ...unreachableFormer].map(({ reason }) => reason);
+  if (owner === null && silent.length > 0) throw cannotInstall(silent);
   const record = owner === null ? null : await readRecord(opened, owner, paths, context);
+  const isWorkerOnly =
+    runsOnManagers(spec) && reached.some(({ name, role }) => role === 'worker' && isInManagerPool(name));
+  if (owner === null && isWorkerOnly && reached.every(({ role }) => role !== 'manager'))
+    throw new CliError(
+      `No server in the spec of ${cluster} is a manager of its swarm yet. ${restoreEntryAdvice(cluster)}`,
+    );
   if (owner === null || record === null)
     throw new CliError(
       `No manager has a cluster record for ${cluster}. skep must manage the swarm first (${SKEP.adopt('root@SERVER', cluster)}, or ${SKEP.runOnce()} for a new one), and the swarm must have a quorum.`,
@@ -74,9 +84,23 @@ export async function planInstall(
 
   // A manager that was declared lost may still consider itself a manager of the old swarm.
   const isLost = (name: string): boolean => record.lost?.some(({ machine }) => machine === name) ?? false;
-  const usable = reached.filter(({ name }) => !isLost(name));
+  const declared = machines.map(({ name }) => name);
+  const usable = reached.filter(({ name, role }) => !isLost(name) && (declared.includes(name) || role === 'manager'));
   const managers = usable.filter(({ role }) => role === 'manager');
   const isInstalled = managers.some(({ copy }) => copy?.current);
+  // A first installation would remove the lease of a leader that this directory does not know.
+  const [first] = managers;
+  if (
+    !isInstalled &&
+    first &&
+    isSwarmLeasePlace(record.keeper?.place) &&
+    (await isLeaseRenewed(opened, first.name, context))
+  )
+    throw cannotInstall([
+      'skep runs on a manager that the spec does not list, or that does not respond',
+      ...silent,
+      restoreEntryAdvice(cluster),
+    ]);
   const current = isInstalled ? await currentFiles(opened, context) : null;
   const pushed = current?.pushed?.files ?? null;
   const specText = withRunsOn(located.file.shown, located.file.text, cluster);
@@ -109,13 +133,14 @@ export async function planInstall(
   ];
   if (networkProblems.length > 0) throw cannotInstall(networkProblems);
 
-  const declared = machines.map(({ name }) => name);
+  // The route of a retiring manager stays marked as removed.
+  const updated = fresh.filter(({ name }) => declared.includes(name) || previous.every((route) => route.name !== name));
   return {
     owner,
     targets: await chooseReleases(managers, request.archives, work, context),
-    routes: mergeRoutes(previous, fresh, declared, context.clock.now()),
+    routes: mergeRoutes(previous, updated, declared, context.clock.now(), names),
     reached: fresh,
-    skipped: unreachable.map(({ reason }) => reason),
+    skipped: silent,
     reachability,
     files,
     specText,

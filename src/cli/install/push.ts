@@ -2,6 +2,7 @@ import { confirm } from '../../base/confirm.ts';
 import { badInput, CliError } from '../../base/exit.ts';
 import { managerDestination } from '../../install/managers/manager-files.ts';
 import { deliverQueuedRequests } from '../../install/managers/queued-requests.ts';
+import { restoreCurrentFiles } from '../../install/managers/restore-files.ts';
 import { routeFiles, routesIn } from '../../install/managers/routes.ts';
 import { updateRoutes } from '../../install/managers/update-routes.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -19,6 +20,7 @@ import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { operatorOf } from '../operator.ts';
 import { waitForCopy } from '../remote/find-leader.ts';
+import { handoverCheck } from './check-handover.ts';
 import { firewallReminder } from './firewall-reminder.ts';
 import type { OpenServers } from './open-servers.ts';
 
@@ -60,11 +62,14 @@ export async function push(
   const { cluster } = opened;
   const { machine, report } = await waitForCopy(opened, context);
   assertReadsRoutes(opened, report);
+  if (report?.role === 'observer') await restoreCurrentFiles(opened, machine, context);
+  const checkHandover = handoverCheck(opened, machine, context);
   let failures: readonly string[] = [];
   let reminder: readonly string[] = [];
   async function extra(before: Files, sent: LocatedSpec): Promise<Files> {
     // Another repository has changed the servers, and this one does not know them.
     if (differingParts(opened.located, sent).includes('hosts')) return {};
+    await checkHandover(before, sent);
     const updated = await updateRoutes(opened, routesIn(before), machine, context);
     failures = updated.failures;
     reminder = await firewallReminder(opened, machine, { before: routesIn(before), after: updated.routes });

@@ -5,11 +5,13 @@ import { ignoreState } from '../../controller/store/ignore-in-git.ts';
 import { ownerToRunAs } from '../../controller/store/owner.ts';
 import { removeKeys } from '../../install/managers/access.ts';
 import { findCopies } from '../../install/managers/find-copies.ts';
-import { readFileSet } from '../../install/managers/manager-files.ts';
+import { lastManagersFile } from '../../install/managers/last-managers.ts';
 import { onEach, runOnServer } from '../../install/managers/server-scripts.ts';
-import { type ServerFacts, surveyServers } from '../../install/managers/survey.ts';
+import type { ServerFacts } from '../../install/managers/survey.ts';
+import { surveyWithFormerManagers } from '../../install/managers/survey-former.ts';
 import {
   assertLeaseIdle,
+  findStoredFiles,
   localChanges,
   removeLease,
   serversOutsideSpec,
@@ -86,15 +88,15 @@ export async function planUninstall(
   context: CliContext,
 ): Promise<Uninstallation> {
   const { cluster, machines } = opened;
-  const { reached, unreachable } = await surveyServers(opened, machines, { withOwner: true });
+  const { reached, unreachable, unreachableFormer } = await surveyWithFormerManagers(opened);
   const isManager = (name: string): boolean => machines.some((each) => each.name === name && each.pool === MANAGERS);
-  if (reached.length === 0 || (!skipUnreachable && unreachable.length > 0))
-    throw new CliError(
-      [
-        ...unreachable.map(({ name, reason }) => `${reason}${isManager(name) ? ' (skep may still run there)' : ''}`),
-        `Nothing was changed. To continue without these servers: ${SKEP.uninstall(cluster)} --skip-unreachable`,
-      ].join('\n'),
-    );
+  const silent = unreachable.map(
+    ({ name, reason }) => `${reason}${isManager(name) ? ' (skep may still run there)' : ''}`,
+  );
+  const skip = `${SKEP.uninstall(cluster)} --skip-unreachable`;
+  const unreachableError = (): CliError =>
+    new CliError([...silent, `Nothing was changed. To continue without these servers: ${skip}`].join('\n'));
+  if (reached.length === 0) throw unreachableError();
   const copies = reached.filter(({ copy }) => copy !== null && (copy.config?.cluster ?? cluster) === cluster);
   const rootless = copies.filter(({ hasRoot }) => !hasRoot).map(({ name }) => name);
   if (rootless.length > 0)
@@ -104,21 +106,42 @@ export async function planUninstall(
   const owner = manager?.recordOwner ?? copies.find(({ copy }) => copy?.config)?.copy?.config?.owner ?? null;
   const names = copies.map(({ name }) => name).join(', ');
   const found = copies.length === 0 ? null : await findCopies(opened, context);
-  const fileSet = found?.best ? await readFileSet(opened, found.best.machine) : null;
+  // The leader has the whole history, so it is preferred to another copy with the same files.
+  const isBest = ({ name }: ServerFacts): number => Number(name === found?.best?.machine);
+  // An interrupted uninstallation leaves incomplete copies, and has already saved their files.
+  const complete = copies.filter(({ copy }) => copy?.current);
+  const candidates = complete.sort((a, b) => isBest(b) - isBest(a)).map(({ name }) => name);
+  const { fileSet, missing } = await findStoredFiles(opened, candidates, manager?.name);
   const outside = serversOutsideSpec(
-    machines.map(({ name }) => name),
+    [...machines, ...reached].map(({ name }) => name),
     fileSet,
     found?.copies ?? [],
   );
+  const absent = [...new Set([...unreachable, ...unreachableFormer].map(({ name }) => name).concat(outside.inUse))];
+  // Without a quorum, the swarm cannot say which files are current. An empty copy certainly lacks them.
+  const isLoss = missing !== null ? candidates.length + absent.length > 0 : !manager && !fileSet && absent.length > 0;
+  const lost = `the cluster's current files, releases and secrets${missing?.pushed ? `, which ${missing.pushed.by} pushed last` : ''}`;
+  if (isLoss && !skipUnreachable)
+    throw new CliError(
+      [
+        `No server that responds has ${lost}, so skep cannot save them. Nothing was changed.`,
+        ...silent,
+        ...unreachableFormer.map(({ reason }) => reason),
+        `Make the manager that has them reachable${absent.length > 0 ? ` (${absent.join(' or ')})` : ''}, restore its entry if the spec lacks it, and run this command again.`,
+        `Only if that manager is permanently lost, confirm the loss of those files: ${skip}`,
+      ].join('\n'),
+    );
+  if (!skipUnreachable && unreachable.length > 0) throw unreachableError();
   if (outside.inUse.length > 0 && !skipUnreachable)
     throw new CliError(
-      `The managers also use ${outside.inUse.join(', ')}, which ${opened.located.file.shown} does not list. Nothing was changed. Update the spec. To continue without these servers: ${SKEP.uninstall(cluster)} --skip-unreachable`,
+      `The managers also use ${outside.inUse.join(', ')}, which ${opened.located.file.shown} does not list. Nothing was changed. Update the spec. To continue without these servers: ${skip}`,
     );
   return {
     owner,
     skipped: [...unreachable.map(({ name }) => name), ...outside.inUse],
     changes: localChanges(fileSet, opened.located, paths),
     steps: [
+      ...(isLoss ? [`continue WITHOUT saving ${lost}: no server that responds has them`] : []),
       ...(copies.length === 0
         ? []
         : [
@@ -135,14 +158,21 @@ export async function planUninstall(
       await onEach(standbys, ({ name }) => runOnServer(opened, name, 'stop'));
       if (leader !== undefined) await runOnServer(opened, leader, 'stop');
       if (manager) await assertLeaseIdle(opened, manager.name, context);
-      const source = copies.find(({ name }) => name === leader) ?? copies.find(({ copy }) => copy?.current);
+      // Read again, because a release may have arrived since the plan.
+      const last = await findStoredFiles(opened, candidates, manager?.name);
+      if (last.missing && candidates.length > 0 && !isLoss)
+        throw new CliError(
+          `The current files cannot be read any more, so skep was stopped but not removed. Run this command again, or restart the units: ${SKEP.install(cluster)}`,
+        );
+      const source =
+        copies.find(({ name }) => name === (last.source ?? leader)) ?? copies.find(({ copy }) => copy?.current);
       if (source) await saveFilesAndHistory(opened, source, paths, context);
-      // Read again, because a release may have arrived since the plan. The archive has them too, should this fail.
-      const last = source && (await readFileSet(opened, source.name).catch(() => null));
-      await importReleases((last ?? fileSet)?.pushed?.files ?? {}, cluster, paths);
+      await importReleases(last.fileSet?.pushed?.files ?? {}, cluster, paths);
       await onEach(reached, ({ name }) => removeKeys(opened, name, 'all'));
       await onEach(copies, ({ name }) => runOnServer(opened, name, 'remove', { UNLESS_MANAGER: '' }));
       await rm(mirroredFromFile(cluster, paths), { force: true });
+      // A later run cleans up a former manager that is unreachable now.
+      if (unreachableFormer.length === 0) await rm(lastManagersFile(cluster, paths), { force: true });
       if (outside.removed.length > 0)
         printStderr(
           context,

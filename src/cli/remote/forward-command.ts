@@ -10,6 +10,7 @@ import { SKEP } from '../../model/commands.ts';
 import { INSTALLED_HOME } from '../../model/installed/layout.ts';
 import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { isoTime } from '../../model/iso-time.ts';
+import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import type { Servers } from '../../providers/servers.ts';
 import { olderControllerHint } from '../../report/older-controller.ts';
@@ -93,6 +94,7 @@ export async function forwardCommand(
   { name: cluster, document }: InstalledCluster,
   command: Command,
   argv: readonly string[],
+  paths: Paths,
   context: CliContext,
 ): Promise<number> {
   const { signal, cwd, stdout, stderr } = context;
@@ -106,7 +108,7 @@ export async function forwardCommand(
 
   const servers = await context.servers(document);
   try {
-    const managers = { cluster, servers, signal, machines: document.spec.spec.hosts?.machines ?? [] };
+    const managers = { cluster, servers, signal, machines: document.spec.spec.hosts?.machines ?? [], paths };
     const { machine, report, files } = await waitForCopy(
       managers,
       context,

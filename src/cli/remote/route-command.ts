@@ -115,7 +115,7 @@ export async function routeCommand<A extends readonly unknown[]>(
     return run();
   }
   const { forwardCommand } = await import('./forward-command.ts');
-  return forwardCommand(cluster, command, argv, context);
+  return forwardCommand(cluster, command, argv, paths, context);
 }
 
 /** Calls `use` with the local controller's status directory or, with `--state dynamodb://`, a mirror of the table. */

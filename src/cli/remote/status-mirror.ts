@@ -40,7 +40,7 @@ const isClusterFile = (file: string): boolean => !file.startsWith('_') && file !
  */
 export function withStatusMirror({ clusters, ...options }: MirrorOptions, paths: Paths, context: CliContext, use: Use) {
   const open = (signal: AbortSignal) =>
-    Promise.all(clusters.map((each) => statusSourceOf(each, context, signal, options.usesEngines)));
+    Promise.all(clusters.map((each) => statusSourceOf(each, paths, context, signal, options.usesEngines)));
   return mirror(open, options, paths, context, use);
 }
 

@@ -5,6 +5,7 @@ import { describeAbsence, findCopies, type ManagerCopy, serversToAsk } from '../
 import { controllerStack, runsOnInstance, tableOf } from '../../model/aws-controller.ts';
 import { withName } from '../../model/commands.ts';
 import { isoTime } from '../../model/iso-time.ts';
+import type { Paths } from '../../model/paths.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
 import { parseStatusText } from '../../model/status/parse-status.ts';
 import type { StatusFile } from '../../model/status/status.ts';
@@ -39,6 +40,7 @@ export interface StatusSource {
  */
 export async function statusSourceOf(
   { name, document }: InstalledCluster,
+  paths: Paths,
   context: CliContext,
   signal: AbortSignal,
   usesEngines = false,
@@ -72,7 +74,7 @@ export async function statusSourceOf(
     };
   }
   const servers = await context.servers(document);
-  const managers = { cluster: name, machines: document.spec.spec.hosts?.machines ?? [], signal, servers };
+  const managers = { cluster: name, machines: document.spec.spec.hosts?.machines ?? [], signal, servers, paths };
   if (usesEngines) for (const machine of serversToAsk(managers)) servers.prepareEngine(machine);
   let wasReached = false;
   let knownStatus: string | undefined;

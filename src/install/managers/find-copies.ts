@@ -10,15 +10,15 @@ import { preferredHostKey } from '../../model/hosts/host-key.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { type CopyReport, copyReportSchema } from '../../model/installed/copy-report.ts';
 import { parseStatusText } from '../../model/status/parse-status.ts';
+import type { ServerEntry } from '../../providers/servers.ts';
 import { decodeFile } from '../../spec-files/delivery/cluster-files.ts';
+import { formerManagers, type KnownServers, readLastManagers, saveLastManagers } from './last-managers.ts';
 import { readFileSet } from './manager-files.ts';
 import { routesIn } from './routes.ts';
 import { runOnServer, type ScriptOutput, type ServerAccess } from './server-scripts.ts';
 
 /** A cluster's servers. Those in the manager pool are asked first, or all if none is in that pool. */
-export interface Managers extends ServerAccess {
-  readonly machines: readonly { readonly name: string; readonly pool: string | null }[];
-}
+export type Managers = KnownServers;
 
 /** The skep that is installed on one manager. */
 export interface ManagerCopy {
@@ -39,6 +39,10 @@ export interface Copies {
   readonly failures: readonly string[];
   /** The server that the standbys name as their leader, if it rejects this user's SSH key. */
   readonly deniedLeader?: string;
+  /** The managers that have left the spec, may still run the controller, and did not respond. */
+  readonly unreachableFormer?: readonly string[];
+  /** True if a declared manager responded, and has no copy. */
+  readonly hasEmptyManager?: boolean;
   readonly leader: (ManagerCopy & { readonly report: CopyReport }) | null;
   /** The leader, or else the copy whose status is the most current. Null if none was found. */
   readonly best: ManagerCopy | null;
@@ -94,14 +98,15 @@ async function readCopy(
   };
 }
 
-/** The leader's entry may just have been deleted from the spec. Every copy has the destinations of the last push. */
-async function addUnlistedLeader(managers: Managers, standby: string, leader: string): Promise<void> {
-  if (managers.machines.some(({ name }) => name === leader)) return;
+/**
+ * For a leader that this directory has never reached, as in a pipeline's new clone. Every copy has the destinations and
+ * host keys of the last push.
+ */
+async function entryFromRoutes(managers: Managers, standby: string, leader: string): Promise<ServerEntry | null> {
   const fileSet = await readFileSet(managers, standby);
   const route = routesIn(fileSet?.pushed?.files ?? {}).find(({ name }) => name === leader);
-  if (!route || !DESTINATION.test(route.ssh)) return;
-  const hostKey = preferredHostKey(route.hostKeys);
-  managers.servers.add({ name: leader, ssh: route.ssh, hostKey });
+  if (!route || !DESTINATION.test(route.ssh)) return null;
+  return { name: leader, ssh: route.ssh, hostKey: preferredHostKey(route.hostKeys) };
 }
 
 /** A dead leader is replaced within one lease time plus a Raft election. */
@@ -115,6 +120,8 @@ export function serversToAsk({ machines }: Managers): readonly string[] {
 
 /**
  * Asks the managers at once. Unless `all` is set, returns as soon as the leader responds, so a dead server costs no time.
+ * Without a leader among them, the spec may be ahead of the swarm, so the other declared servers and the managers that
+ * this directory last reached are asked too. With `all`, they are not.
  * A manager whose status of the cluster equals `knownStatus` does not send it again.
  */
 export async function findCopies(
@@ -128,27 +135,52 @@ export async function findCopies(
   const failures: string[] = [];
   const asked = new Set<string>();
   const denied: string[] = [];
+  const empty: string[] = [];
+  const former = all ? [] : await formerManagers(managers);
+  const entries = new Map<string, ServerEntry>(former.map((entry) => [entry.name, entry]));
+  for (const { name, ssh, hostKey = null } of managers.machines) if (ssh) entries.set(name, { name, ssh, hostKey });
+  const isKnown = (name: string): boolean => entries.has(name) || managers.machines.some((each) => each.name === name);
 
-  async function ask(machine: string): Promise<void> {
+  async function askLeader(standby: string, leader: string): Promise<void> {
+    const entry = isKnown(leader) ? null : await entryFromRoutes(access, standby, leader);
+    if (entry) {
+      entries.set(leader, entry);
+      managers.servers.add({ ...entry, isFormer: true });
+    }
+    await ask(leader);
+  }
+
+  /** @param isUnlikely nothing suggests that the server has a copy, so a failure explains nothing */
+  async function ask(machine: string, isUnlikely = false): Promise<void> {
     if (asked.has(machine)) return;
     asked.add(machine);
     try {
       const copy = await readCopy(access, machine, context, knownStatus);
       if (copy) copies.push(copy);
       else if (all) failures.push(`${machine}: skep is not installed`);
+      else empty.push(machine);
       if (copy?.report?.role === 'leader' && !all) found.abort();
       // The local spec may be ahead of the swarm, or behind it.
-      else if (copy?.report?.leader && !all && !asked.has(copy.report.leader)) {
-        await addUnlistedLeader(access, machine, copy.report.leader);
-        await ask(copy.report.leader);
-      }
+      else if (copy?.report?.leader && !all && !asked.has(copy.report.leader))
+        await askLeader(machine, copy.report.leader);
     } catch (error) {
       if (error instanceof CliError && error.message.includes(KEY_REJECTED)) denied.push(machine);
-      if (error instanceof CliError) failures.push(error.message);
-      else if (!found.signal.aborted) throw error;
+      if (!(error instanceof CliError) && !found.signal.aborted) throw error;
+      if (error instanceof CliError && !isUnlikely) failures.push(error.message);
     }
   }
-  await Promise.all(serversToAsk(managers).map(ask));
+  const first = serversToAsk(managers);
+  await Promise.all(first.map((machine) => ask(machine)));
+  if (!all && !found.signal.aborted) {
+    // A copy that runs knows the others.
+    const registered = copies.flatMap(({ report }) => report?.copies.map(({ machine }) => machine) ?? []);
+    const others = [...managers.machines, ...former].map(({ name }) => name);
+    const last = managers.paths
+      ? (await readLastManagers(managers.cluster, managers.paths)).map(({ name }) => name)
+      : [];
+    const candidates = registered.length > 0 ? others.filter((name) => registered.includes(name)) : others;
+    await Promise.all(candidates.map((name) => ask(name, ![...registered, ...last].includes(name))));
+  }
 
   const rank = ({ report }: ManagerCopy): number => ROLE_ORDER.indexOf(report?.role);
   const termOf = ({ report }: ManagerCopy): number => report?.term ?? 0;
@@ -156,13 +188,33 @@ export async function findCopies(
   const [best = null] = copies;
   const leader = best?.report?.role === 'leader' ? { ...best, report: best.report } : null;
   const deniedLeader = denied.find((machine) => machine === best?.report?.leader);
-  return { copies, failures: failures.sort(), leader, best, ...(deniedLeader && { deniedLeader }) };
+  if (leader && managers.paths) {
+    const names = new Set([leader.machine, ...leader.report.copies.map(({ machine }) => machine)].sort());
+    // With `all`, the former managers are not among the entries.
+    const current = [...names].flatMap((name) => entries.get(name) ?? []);
+    if (!all && current.length > 0) await saveLastManagers(managers.cluster, current, managers.paths);
+  }
+  const hasResponded = (name: string): boolean =>
+    empty.includes(name) || copies.some(({ machine }) => machine === name);
+  return {
+    copies,
+    failures: failures.sort(),
+    leader,
+    best,
+    ...(deniedLeader && { deniedLeader }),
+    unreachableFormer: leader ? [] : former.flatMap(({ name }) => (asked.has(name) && !hasResponded(name) ? name : [])),
+    hasEmptyManager: first.some((name) => empty.includes(name)),
+  };
 }
+
+/** For a directory that has not reached the controller since it ran on the managers that the spec no longer lists. */
+export const restoreEntryAdvice = (cluster: string): string =>
+  `If you have deleted the entry of the manager that runs the controller, restore it, run ${SKEP.status(cluster)} so that this directory records that manager, and then repeat the edit.`;
 
 /** Why no running copy was found. */
 export function describeAbsence(
   { cluster, machines }: Pick<Managers, 'cluster' | 'machines'>,
-  { copies, failures, deniedLeader }: Copies,
+  { copies, failures, deniedLeader, unreachableFormer = [], hasEmptyManager }: Copies,
 ): string {
   if (deniedLeader)
     return [
@@ -170,7 +222,7 @@ export function describeAbsence(
       ...failures.map((failure) => withName(failure, cluster)),
     ].join('\n  ');
   if (copies.length === 0 && failures.length === 0)
-    return `The spec of ${cluster} sets spec.controller.runsOn: Managers, but skep is not installed on any manager. To install it: ${SKEP.install(cluster)}`;
+    return `The spec of ${cluster} sets spec.controller.runsOn: Managers, but skep is not installed on any server that it lists.\n${restoreEntryAdvice(cluster)}\nOtherwise, install skep: ${SKEP.install(cluster)}`;
   const stopped = copies.map(({ machine, report }) =>
     report
       ? `${machine}: ${report.problem ?? `skep has the role ${report.role}`}`
@@ -181,6 +233,8 @@ export function describeAbsence(
     ...[...failures, ...stopped].sort().map((reason) => withName(reason, cluster)),
   ].join('\n  ');
   if (copies.length > 0) return reasons;
+  if (hasEmptyManager && unreachableFormer.length > 0)
+    return `${reasons}\nThe controller last ran on ${unreachableFormer.join(', ')}, and the new managers do not have it yet. Start the old ones, and the handover continues. Only if they are permanently lost, see docs/guides/managers.md#if-the-old-manager-is-lost-during-a-handover`;
   const guide =
     machines.length === 1
       ? 'docs/guides/disaster-recovery.md#a-server-from-skep-init-is-lost'

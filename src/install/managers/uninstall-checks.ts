@@ -1,8 +1,10 @@
 import type { Clock } from '../../base/clock.ts';
 import { CliError } from '../../base/exit.ts';
+import { parseJson } from '../../base/parse-json.ts';
 import { SKEP } from '../../model/commands.ts';
-import { type FileSet, filesOf } from '../../model/installed/file-set.ts';
+import { type FileSet, type FileSetHead, filesOf } from '../../model/installed/file-set.ts';
 import { LEASE_CONFIG_NAME } from '../../model/installed/layout.ts';
+import { sharedStateSchema } from '../../model/installed/shared-state.ts';
 import type { Paths } from '../../model/paths.ts';
 import {
   collectClusterFiles,
@@ -12,6 +14,7 @@ import {
 } from '../../spec-files/delivery/cluster-files.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { ManagerCopy } from './find-copies.ts';
+import { readFileSet } from './manager-files.ts';
 import { routesIn } from './routes.ts';
 import { runOnServer, type ServerAccess } from './server-scripts.ts';
 
@@ -55,16 +58,61 @@ const stillRunning = (cluster: string): CliError =>
     `skep still runs on a manager that this computer did not reach: the lease (the config ${LEASE_CONFIG_NAME}) keeps changing. Make sure that the spec lists every manager and that each is reachable, and run again: ${SKEP.uninstall(cluster)}. To restart the stopped units instead: ${SKEP.install(cluster)}`,
   );
 
+/** Whether a copy leads a swarm that has several managers. */
+export async function isLeaseRenewed(
+  access: ServerAccess,
+  manager: string,
+  { clock }: { readonly clock: Clock },
+): Promise<boolean> {
+  const before = await leaseVersion(access, manager);
+  if (before === '') return false;
+  await clock.sleep(LEASE_WATCH_MS, access.signal);
+  return (await leaseVersion(access, manager)) !== before;
+}
+
 /** Call after all known units have stopped. */
 export async function assertLeaseIdle(
   access: ServerAccess,
   manager: string,
-  { clock }: { readonly clock: Clock },
+  context: { readonly clock: Clock },
 ): Promise<void> {
-  const before = await leaseVersion(access, manager);
-  if (before === '') return;
-  await clock.sleep(LEASE_WATCH_MS, access.signal);
-  if ((await leaseVersion(access, manager)) !== before) throw stillRunning(access.cluster);
+  if (await isLeaseRenewed(access, manager, context)) throw stillRunning(access.cluster);
+}
+
+const unreadable = (error: unknown) => (error instanceof CliError ? null : Promise.reject(error));
+
+/** The best of the stored file sets. */
+export interface StoredFiles {
+  /** The server whose files are saved. Undefined if none has any. */
+  readonly source: string | undefined;
+  readonly fileSet: FileSet | null;
+  /** The current files, if no server that responds has their pushed layer, which exists nowhere else. */
+  readonly missing: FileSetHead | null;
+}
+
+/**
+ * Finds the copy that has the files which the swarm names as current, or else the newest files.
+ * @param candidates the servers with a copy. Of equal ones, the first is chosen
+ * @param manager one that has a quorum
+ */
+export async function findStoredFiles(
+  access: ServerAccess,
+  candidates: readonly string[],
+  manager: string | undefined,
+): Promise<StoredFiles> {
+  const lease =
+    manager === undefined ? null : await runOnServer(access, manager, 'read-lease', { NAME: LEASE_CONFIG_NAME });
+  const head = parseJson(sharedStateSchema, lease?.value('state') ?? '')?.files ?? null;
+  const sets = await Promise.all(
+    candidates.map(async (name) => ({ name, set: await readFileSet(access, name).catch(unreadable) })),
+  );
+  const isCurrent = (set: FileSet): number => Number(head !== null && set.pushed?.digest === head.pushed?.digest);
+  const [best] = sets
+    .flatMap(({ name, set }) => (set ? { name, set } : []))
+    .sort((a, b) => isCurrent(b.set) - isCurrent(a.set) || b.set.sequence - a.set.sequence);
+  // A push may have arrived since the lease was read.
+  const isFound = best !== undefined && (isCurrent(best.set) === 1 || best.set.sequence > (head?.sequence ?? 0));
+  return { source: best?.name, fileSet: best?.set ?? null, missing: head?.pushed && !isFound ? head : null };
 }
 
 /** Removes the lease, and observes that nothing recreates it. */

@@ -4,7 +4,8 @@ import { isSameHostKey } from '../../model/hosts/host-key.ts';
 import type { SshRoute } from '../../model/installed/routes.ts';
 import { authorizeKeys, probeReachability, unreachedTargets } from './access.ts';
 import { setUpCopy } from './add-copies.ts';
-import { mergeRoutes } from './routes.ts';
+import { findCopies } from './find-copies.ts';
+import { isExpired, mergeRoutes } from './routes.ts';
 import type { ServerAccess } from './server-scripts.ts';
 import { failuresOf } from './server-scripts.ts';
 import { type ServerFacts, surveyServers } from './survey.ts';
@@ -30,7 +31,9 @@ export async function updateRoutes(
         (!hostKey || route.hostKeys.some((key) => isSameHostKey(key, hostKey))),
     );
   const added = opened.machines.filter((machine) => !isKnown(machine)).map(({ name }) => name);
-  if (added.length === 0) return { routes: mergeRoutes(previous, [], declared, clock.now()), failures: [] };
+  const found = previous.some((route) => isExpired(route, clock.now())) ? await findCopies(opened, { clock }) : null;
+  const present = [leader, ...(found?.best?.report?.copies ?? []).map(({ machine }) => machine)];
+  if (added.length === 0) return { routes: mergeRoutes(previous, [], declared, clock.now(), present), failures: [] };
 
   const retiring = previous.filter(({ name }) => name === leader && !declared.includes(name));
   const { reached, unreachable } = await surveyServers(opened, [...opened.machines, ...retiring]);
@@ -50,7 +53,7 @@ export async function updateRoutes(
   }
   // A server whose keys were removed needs them again, so its old route must not make it look known.
   const usable = previous.filter(({ name, removedAt }) => removedAt === undefined || !added.includes(name));
-  const routes = mergeRoutes(usable, fresh, declared, clock.now());
+  const routes = mergeRoutes(usable, fresh, declared, clock.now(), present);
   // The managers also have the host keys of the installation, and would continue to trust a replaced one.
   const isReplaced = fresh.some(({ name }) => previous.some((route) => route.name === name));
   const update = async (server: ServerFacts) =>

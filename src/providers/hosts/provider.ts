@@ -11,7 +11,7 @@ import { detailOf, refused } from '../../model/problem.ts';
 import type { Provider } from '../provider.ts';
 import { createConnections } from '../remote/connections.ts';
 import { createUpgradeInPlace } from '../remote/engine/upgrade-in-place.ts';
-import type { TextStore } from '../remote/host-store.ts';
+import type { LastManagers, TextStore } from '../remote/host-store.ts';
 import { createRemote } from '../remote/remote.ts';
 import type { Spawn } from '../remote/ssh/engine-by-ssh.ts';
 import type { Masters } from '../remote/ssh/log-in.ts';
@@ -33,6 +33,7 @@ export interface HostsProviderOptions {
   readonly owner: string;
   /** Persisted connection details of the hosts. The provider closes this store. */
   readonly textStore: TextStore;
+  readonly lastManagers?: LastManagers;
   readonly clock: Clock;
   readonly random: Random;
   readonly failpoint: Failpoint;

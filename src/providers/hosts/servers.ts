@@ -36,7 +36,7 @@ export function createServers(
   clock: Clock,
   masters?: Masters,
 ): Servers {
-  const machines = [...declared];
+  const machines: Parameters<Servers['add']>[0][] = [...declared];
   const closing = new AbortController();
   setMaxListeners(0, closing.signal);
   const logins = createLogins(clock, closing.signal, undefined, masters);
@@ -46,7 +46,15 @@ export function createServers(
   function targetOf(name: string): SshTarget {
     const machine = machines.find((each) => each.name === name);
     if (!machine) throw new Error('the server has no entry in spec.hosts.machines');
-    return { name, ssh: machine.ssh, hostKey: machine.hostKey, options: ssh, mayUseClient: true };
+    const { hostKey, isFormer } = machine;
+    return {
+      name,
+      ssh: machine.ssh,
+      hostKey,
+      options: ssh,
+      mayUseClient: true,
+      ...(isFormer && { isFormer, needsKnownKey: true }),
+    };
   }
 
   async function tunnelOf(name: string): Promise<Tunnel> {

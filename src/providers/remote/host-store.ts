@@ -2,8 +2,9 @@ import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { writeAtomic } from '../../base/write-atomic.ts';
+import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import { type SshMachine, type SshMachines, sshMachinesSchema } from '../../model/hosts/ssh-machines.ts';
-import type { ClusterName } from '../../model/ids.ts';
+import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { RecordCopy } from './copies.ts';
 
 /** A text store keyed by cluster name, in the state directory or in a table that several controllers share. */
@@ -66,7 +67,14 @@ interface StoredCluster {
   readonly record: RecordCopy;
 }
 
-export function createHostStore(textStore: TextStore, sshMachines: SshMachines): HostStore {
+/** The entries of managers that a command has reached before, which the spec may no longer list. */
+export type LastManagers = (cluster: ClusterName) => Promise<readonly HostEntry[]>;
+
+export function createHostStore(
+  textStore: TextStore,
+  sshMachines: SshMachines,
+  lastManagers?: LastManagers,
+): HostStore {
   const read = async (cluster: ClusterName): Promise<StoredCluster | null> =>
     parseStoredCluster((await textStore.read(cluster)) ?? '');
 
@@ -75,8 +83,17 @@ export function createHostStore(textStore: TextStore, sshMachines: SshMachines):
   async function load(cluster: ClusterName): Promise<void> {
     if (loaded.has(cluster) && sshMachines.of(cluster).length > 0) return;
     const stored = await read(cluster);
+    const lines = (await lastManagers?.(cluster)) ?? [];
     loaded.add(cluster);
-    if (stored) sshMachines.mergePersisted(cluster, stored.hosts);
+    // An installed controller does not update this store, which may therefore lack the managers that run it.
+    const [declared] = sshMachines.of(cluster);
+    const former = lines.flatMap((line) =>
+      declared && !sshMachines.find(cluster, line.name as MachineId)
+        ? { line, ssh: declared.ssh, isDeclared: false }
+        : [],
+    );
+    const hosts = (stored?.hosts ?? []).filter(({ line }) => former.every((entry) => entry.line.name !== line.name));
+    if (stored || former.length > 0) sshMachines.mergePersisted(cluster, [...hosts, ...former]);
   }
 
   return {

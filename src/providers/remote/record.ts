@@ -6,7 +6,7 @@ import type { Random } from '../../base/random.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { isInNoSwarm, tryEngineCall } from '../../docker/problems.ts';
+import { isInNoSwarm, isWorkerError, tryEngineCall } from '../../docker/problems.ts';
 import { managedByOther } from '../../model/another-owner.ts';
 import { SKEP } from '../../model/commands.ts';
 import { commandStep, type Diagnosis, diagnosed } from '../../model/diagnosis.ts';
@@ -102,14 +102,24 @@ export function createRecords(options: RecordsOptions): HostRecords {
     signal: AbortSignal,
   ): Promise<Result<RecordConfig | null, Problem>> {
     const holders = copyHoldersOf(cluster);
-    const found = await hedge(
-      clock,
-      holders,
-      HEDGE_DELAY_MS,
-      (machine, innerSignal) => readConfigFrom(cluster, machine, innerSignal),
-      signal,
-    );
+    const workers: MachineId[] = [];
+    const askAll = (machines: readonly MachineId[]) =>
+      hedge(
+        clock,
+        machines,
+        HEDGE_DELAY_MS,
+        (machine, innerSignal) => readConfigFrom(cluster, machine, () => workers.push(machine), innerSignal),
+        signal,
+      );
+    const found = await askAll(holders);
     if (found.ok) return found;
+    // An edit has moved all managers to other pools, and their successors are still workers.
+    const rest = sshMachines
+      .of(cluster)
+      .flatMap(({ line: { name } }) => (lost.get(cluster)?.has(name) ? [] : (name as MachineId)))
+      .filter((machine) => !holders.includes(machine));
+    const moved = workers.length > 0 && rest.length > 0 ? await askAll(rest) : null;
+    if (moved?.ok) return moved;
     const problems = found.problem.filter((miss): miss is Problem => miss !== 'no swarm' && 'kind' in miss);
     const problem = problems.find(({ kind }) => kind === 'no-leader') ?? problems[0];
     const others = found.problem.filter((miss): miss is RecordConfig => miss !== 'no swarm' && 'config' in miss);
@@ -127,6 +137,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
   async function readConfigFrom(
     cluster: ClusterName,
     machine: MachineId,
+    onWorker: () => void,
     signal: AbortSignal,
   ): Promise<Result<RecordConfig, Problem | RecordConfig | 'no swarm'>> {
     const engine = connections.to(cluster, machine);
@@ -136,6 +147,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
       signal,
       () => readRecordConfig(engine, signal),
       (error) => {
+        if (isWorkerError(error)) onWorker();
         // A host that never ran an engine has no record.
         isOutside = isInNoSwarm(error) || (error instanceof NoEngine && error.engine === 'bare');
         return null;

@@ -21,7 +21,7 @@ import { createInstallEngine } from './engine/install-engine.ts';
 import { createStaleness } from './engine/staleness.ts';
 import { createSwarmStates } from './engine/swarm-state.ts';
 import { createUpgradeBlockers } from './engine/upgrade-blockers.ts';
-import { createHostStore, type TextStore } from './host-store.ts';
+import { createHostStore, type LastManagers, type TextStore } from './host-store.ts';
 import type { Inventory } from './inventory.ts';
 import { createLostHosts } from './lost.ts';
 import { createHostConditionMonitor } from './maintenance/host-conditions.ts';
@@ -48,6 +48,7 @@ export interface RemoteOptions {
   readonly connections: RemoteConnections;
   /** Persisted connection details of the machines. `close` closes this store. */
   readonly textStore: TextStore;
+  readonly lastManagers?: LastManagers;
   /** True if engines are upgraded in place, false if outdated machines are replaced. */
   readonly upgradesEngines: boolean;
   readonly clock: Clock;
@@ -63,7 +64,7 @@ export function createRemote(options: RemoteOptions) {
   const { owner, inventory, sshMachines, tunnels, connections, textStore, upgradesEngines, clock, random, failpoint } =
     options;
   const closing = new AbortController();
-  const store = createHostStore(textStore, sshMachines);
+  const store = createHostStore(textStore, sshMachines, options.lastManagers);
   const blockers = createUpgradeBlockers(tunnels, clock, closing.signal);
   const installEngine = createInstallEngine(tunnels, blockers);
   const refusals = createRefusals(clock);

@@ -95,7 +95,9 @@ export async function publishLayer(
   const hasReleases = Object.keys(stored?.files ?? {}).some((path) => path.startsWith(`${FILE_SET_PATHS.releases}/`));
   const releases = hasReleases
     ? `\nEach released stack then returns to the last release that ${destination.name} has, including its secrets. Afterwards, run ${SKEP.deploy(cluster)} for each.`
-    : '';
+    : stored
+      ? ''
+      : `\n${destination.name} has no files at all, so afterwards run ${SKEP.deploy(cluster)} with the secret files for each released stack, and ${SKEP.install(cluster)} with the flags of the first installation, such as --notify-file and --git.`;
   throw new LostPush(
     `${destination.name} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}${releases}\nThat removes any entries that your spec lacks. If several repositories share the cluster, first add their entries to it.`,
     result.current?.digest ?? null,

@@ -103,7 +103,8 @@ async function tryPush(
   caller: Caller & TimedCaller,
 ): Promise<PushResult> {
   const { cluster, located, settings, force, by, extra, lost, needed = [] } = request;
-  const current = await destination.read();
+  // With force, a manager without files counts as empty. The publication still replaces only files that are lost.
+  const current = (await destination.read()) ?? (force ? { sequence: 0, git: null, pushed: null } : null);
   if (current === null)
     throw new CliError(
       `The installation is incomplete, or its files were deleted. To repair it: ${SKEP.install(cluster)}`,

@@ -66,7 +66,15 @@ interface FakeManagers {
   term: number;
   /** The role of the copies that do not lead. */
   othersRole: CopyReport['role'];
+  /** Exceptions from `othersRole`. */
+  roles?: Readonly<Record<string, CopyReport['role']>>;
   down: readonly string[];
+  /** The managers whose copies are in the shared state. */
+  registered: readonly string[];
+  /** These servers have no copy. */
+  bare: readonly string[];
+  /** Of every copy. */
+  version: string;
   /** These servers are reachable only once they have been added, with the destination in `added`. */
   unlisted: readonly string[];
   readonly added: Map<string, string>;
@@ -102,6 +110,9 @@ const CHANGING: readonly ScriptName[] = [
   'authorize',
   'read-lease',
   'remove-lease',
+  'stop',
+  'export',
+  'remove',
 ];
 
 /** A laptop whose cluster `prod` has skep on three managers. Only the SSH connections are replaced. */
@@ -109,6 +120,9 @@ export async function createInstalledHarness(more = '') {
   const managers: FakeManagers = {
     ...{ leader: 'm2', term: 3, othersRole: 'standby', down: [], skewMs: 0, status: aStatus('prod'), fileSet: null },
     ...{
+      registered: MANAGERS,
+      bare: [],
+      version: '0.1.0',
       unlisted: [],
       added: new Map(),
       exitCode: 0,
@@ -124,13 +138,15 @@ export async function createInstalledHarness(more = '') {
   };
 
   function report(machine: string, script: string): string {
-    const { leader, term, othersRole, status, skewMs } = managers;
+    const { leader, term, othersRole, status, skewMs, version } = managers;
     const now = harness.clock.now() + skewMs;
-    const role = machine === leader ? 'leader' : othersRole;
-    const copy = { cluster: 'prod', machine, version: '0.1.0', role, leader, term, uptimeMs: 1, files: null };
+    if (managers.bare.includes(machine)) return `now=${Math.floor(now / 1_000)}`;
+    const copies = managers.registered.map((name) => ({ machine: name, version }));
+    const role = machine === leader ? 'leader' : (managers.roles?.[machine] ?? othersRole);
+    const copy = { cluster: 'prod', machine, version, role, leader, term, uptimeMs: 1, files: null };
     const controller = { ...status.status.controller, term: managers.isReconciling ? term : term - 1 };
     const files = {
-      '_copy.json': { ...copy, copies: [], writer: managers.writer, problem: null, at: now },
+      '_copy.json': { ...copy, copies, writer: managers.writer, problem: null, at: now },
       '_controller.json': aController({ beatAt: new Date(now).toISOString(), term, ...managers.heartbeat }),
       'prod.json': { ...status, status: { ...status.status, controller } },
     };
@@ -151,6 +167,7 @@ export async function createInstalledHarness(more = '') {
   function publish({ files, commit, by, base }: PublishRequest): string {
     if (managers.lostDigest !== null && base !== undefined && base !== managers.lostDigest)
       return JSON.stringify({ kind: 'conflict', current: { by: 'bob', digest: managers.lostDigest } });
+    managers.lostDigest = null;
     const pushed = { files, commit, by, at: harness.clock.now(), digest: layerDigest(files) };
     managers.fileSet = { sequence: (managers.fileSet?.sequence ?? 0) + 1, git: null, pushed };
     return JSON.stringify({ kind: 'published', head: headOf(managers.fileSet) });
@@ -163,7 +180,7 @@ export async function createInstalledHarness(more = '') {
         throw new Error('the server has no entry');
       if (managers.down.includes(machine)) throw new Error('no route to host');
       if (script.endsWith(scriptText('report'))) return report(machine, script);
-      if (script.includes('files/current')) return JSON.stringify(managers.fileSet);
+      if (script.startsWith('if [ -h')) return JSON.stringify(managers.fileSet);
       if (script.includes('installed publish') && input) return publish(JSON.parse(await text(input)));
       if (script.includes('installed submit') && input) {
         managers.calls.push(`${machine} submit ${JSON.parse(await text(input)).id}`);

@@ -18,6 +18,8 @@ export interface SshTarget {
   readonly name?: string;
   /** Set if the host's entry has been removed from the spec. */
   readonly isFormer?: true;
+  /** If set, a host without `hostKey` must already be in known_hosts, because its address may have a new owner. */
+  readonly needsKnownKey?: true;
   /**
    * The HostKeyAlias, for machines that reuse the addresses of others. ssh accepts the key of a new alias and adds it
    * to known_hosts.
@@ -141,7 +143,7 @@ export function connectionArgs(target: SshTarget, { knownHostsFile, via }: SshSe
   const { config, identityFile } = target.options;
   const [jump = null] = bastionsOf(target);
   const proxy = target.proxyCommand ?? (via !== null ? proxyViaMaster(via) : jump && proxyViaBastion(jump, config));
-  const acceptsNewKey = target.name !== undefined || target.alias !== undefined;
+  const acceptsNewKey = (target.name !== undefined && !target.needsKnownKey) || target.alias !== undefined;
   const login = user ?? target.options.user;
   const options = [
     ...nonInteractiveOptions(),

@@ -169,7 +169,7 @@ describe('a handover', () => {
     const { plan } = afterEdit({
       ...{ ...EXCHANGE, servers: ['m1', 's2', 'w1', 'w2'], workers: ['w1', 'w2'] },
       record: {
-        intents: [reboot as Intent],
+        intents: [reboot as unknown as Intent],
         rollout: { state: 'well', since: START - 60 * MINUTE } as ClusterRecord['rollout'],
       },
     });
