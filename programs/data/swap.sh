@@ -7,6 +7,7 @@
 # SKEP_JOURNAL  this swap's journal. Empty: there is none, for the reason in SKEP_MISSING
 # SKEP_EARLIER  the journals of other restores of the same sources, one per line
 # SKEP_UNDOES   in an undo: the journal of the restore to undo, whose replaced data is this swap's staged data
+# SKEP_IS_RETURN  set: the staged data is what a move has set aside, and is exchanged as a whole
 . "${0%/*}/common.sh"
 . "${0%/*}/areas.sh"
 . "${0%/*}/copy-files.sh"
@@ -250,6 +251,10 @@ start_undo() {
   sync -f "$journal" && set_state staged
 }
 
+expect_files() { [ -n "$(ls -A "$staged" 2>/dev/null)" ] || fail "the files that the move set aside for $source have been removed"; }
+
+start_return() { for_each_area "$SKEP_JOURNAL" expect_files && sync -f "$journal" && set_state staged; }
+
 # After a failure: reports that the live data is intact, unless this swap or an earlier one has touched it.
 report_unchanged() {
   case $state in '' | staged) ;; *) return ;; esac
@@ -265,6 +270,7 @@ trap '[ $? = 0 ] || report_unchanged; for_each_area "$SKEP_JOURNAL" request_area
 [ -n "$SKEP_JOURNAL" ] || fail "$SKEP_MISSING"
 [ "$state" != unreadable ] || fail "the state of this restore cannot be read from the volume $(journal_volume "$SKEP_JOURNAL"). Run the restore again"
 [ -n "$state" ] || [ -z "${SKEP_UNDOES-}" ] || start_undo
+[ -n "$state" ] || [ -z "${SKEP_IS_RETURN-}" ] || start_return
 [ -n "$state" ] || fail 'the staged data is incomplete. Run the restore again'
 if [ "$state" = staged ]; then
   for_each_area "$SKEP_JOURNAL" prepare_area && sync -f "$journal" || exit

@@ -77,6 +77,9 @@ export const SKEP = {
   saveSecrets: (cluster: string, stack?: string) => line('skep secrets', cluster, stack, '--save DIRECTORY'),
   purgeSecrets: (cluster: string, stack: string) => `skep secrets ${cluster} ${stack} --purge`,
   undoRestore: (cluster: string, service: string) => `skep restore ${cluster} ${service} --undo`,
+  /** @param source the node that an unverified move has left */
+  returnToSource: (cluster: string, service: string, source: string) =>
+    `skep restore ${cluster} ${service} --undo --to ${source}`,
   /** @param change the digest of a held change. If omitted, confirms the cluster's deletion. */
   confirm: (cluster: string, change?: string) => line('skep confirm', cluster, option('--change', change)),
   confirmUpgrade: (cluster: string, change: string) => `skep confirm ${cluster} --upgrade ${change}`,

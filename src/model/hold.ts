@@ -75,6 +75,8 @@ export interface Hold {
   readonly isWished?: true;
   /** For `LocalDataHeld`: the machine that has the data. */
   readonly machine?: string;
+  /** For a hold on the data of a whole node whose advice may be refined: why the node is due to leave. */
+  readonly purpose?: 'remove' | 'replace';
   /** For `StackNeedsHuman`: the Auto Scaling group that someone deleted. */
   readonly group?: string;
   /** True if `skep release` paused the cluster. */

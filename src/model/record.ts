@@ -176,7 +176,7 @@ export const intentSchema = z.object({
   machines: optional(z.array(branded<MachineId>()).readonly()),
   /** With `save`, `restore` and `move`: the Docker service name. */
   service: optional(z.string()),
-  /** With `restore`: the backup to restore. Without `snapshot`, `from` and `empty`, the last restore is undone. */
+  /** With `restore`: the backup to restore. Without `snapshot`, `from` and `empty`, the last restore is undone, or with `to` the move from that node. */
   snapshot: optional(snapshotSchema),
   /** With `restore`, as skep 0.6 named the backup: its start time. */
   from: optional(z.number()),

@@ -22,7 +22,7 @@ export function findServiceBackup({ metadata, status }: StatusFile, service: str
 
 /** A queued or running request that replaces the data of this service, or of one that shares its volumes. */
 export const activeRestoreOf = (
-  { service, sharedWith = [] }: ServiceBackup,
+  { service, sharedWith = [] }: Pick<ServiceBackup, 'service' | 'sharedWith'>,
   { backupRequests = [] }: ClusterStatus,
 ): BackupRequest | undefined =>
   backupRequests.find(

@@ -1,6 +1,6 @@
 import type { Child } from 'hono/jsx';
 import type { NextStep } from '../model/diagnosis.ts';
-import { isRestoreStep } from '../model/problems/lost-data-node.ts';
+import { isRecoveryStep, isRestoreStep } from '../model/problems/recovery-steps.ts';
 import { plural } from '../report/words.ts';
 import { Timed } from './time.tsx';
 
@@ -11,10 +11,10 @@ interface StepsProps {
   readonly destructiveAction?: Child;
 }
 
-/** What an operator can do. The steps that can lose data are collapsed, except for a restore that no safer step precedes. */
+/** What an operator can do. The steps that can lose data are collapsed, except for a restore or a return to a move's source that no safer step precedes. */
 export const Steps = ({ of, label = 'Next step:', destructiveAction }: StepsProps) => {
   if (of.length === 0) return null;
-  const safe = of.filter((step, i) => !step.losesData || (i === 0 && isRestoreStep(step)));
+  const safe = of.filter((step, i) => !step.losesData || (i === 0 && isRecoveryStep(step)));
   const destructive = of.filter((step) => !safe.includes(step));
   const restore = destructive.some(isRestoreStep) ? ', including the restore of a backup' : '';
   return (

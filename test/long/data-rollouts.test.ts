@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { SKEP } from '../../src/model/commands.ts';
+import type { ClusterStatus } from '../../src/model/status/status.ts';
 import { importServer } from '../support/databases/servers.ts';
 import { RESTIC_IMAGE } from '../support/engine/backup-harness.ts';
 import { buildOnce } from '../support/engine/build-once.ts';
@@ -34,9 +35,9 @@ async function importImage(tar: string, image: string, changes: readonly string[
   await site.cluster.engine.docker('import', ...supported.flatMap((change) => ['--change', change]), tar, image);
 }
 
-async function openSite(workers: number): Promise<void> {
+async function openSite(workers: number, unhealthyAfter = '40s'): Promise<void> {
   const spec = {
-    health: { unhealthyAfter: '40s' },
+    health: { unhealthyAfter },
     rollout: { settle: '2s', moveData: true },
     swarm: { dispatcherHeartbeat: '10s' },
   };
@@ -118,5 +119,39 @@ describe('a rollout with moveData that fails on one real node', { timeout: 1_800
     await shop.commit({ 'engine.config': site.cluster.engine.nodeConfig });
     await shop.until('one node remains', (status) => isHealthy(status) && status.nodes.length === 1);
     await shop.expectAllWrites();
+  });
+});
+
+describe('a move whose destination is destroyed a minute after the switch', { timeout: 1_800_000 }, () => {
+  beforeAll(() => openSite(2, '10m'), 1_200_000);
+  afterAll(closeSite);
+
+  it('gets every write up to the switch back from each copy that the status offers', async () => {
+    const { nodes } = await shop.until('the cluster is Healthy', isHealthy);
+    const workers = nodes.filter(({ role }) => role === 'worker');
+    const source = workers.find(({ services = {} }) => 'shop_db' in services)?.name ?? '';
+    const destination = workers.find(({ name }) => name !== source)?.name ?? '';
+    const type = async (line: string) => console.log(await run(`${line} --yes-i-know ${NAME}`));
+    await type(SKEP.move(NAME, 'shop_db', destination));
+    const switchedAt = Date.now();
+    await shop.expectAllWrites();
+    const rows = await shop.rowsOfEarlierServers();
+    await shop.until('a minute has passed', () => Date.now() > switchedAt + 60_000);
+    await site.cluster.engine.docker('rm', '--force', '--volumes', destination);
+
+    const noticeIn = ({ notices }: ClusterStatus) => notices?.find(({ kind }) => kind === 'DataNodeLost');
+    const { nextSteps = [] } = noticeIn(await shop.until('the data is reported as lost', noticeIn)) ?? {};
+    console.log(nextSteps);
+    // The backup from the destination is due 30 seconds after the move. On a busy machine, it may not have finished.
+    const restore = SKEP.restoreLostNode(NAME, destination);
+    if (nextSteps[0]?.command === restore) {
+      await runAdvice(nextSteps, restore, type);
+      await shop.expectRows(rows);
+    }
+    await runAdvice(nextSteps, SKEP.returnToSource(NAME, 'shop_db', source), type);
+    await shop.expectRows(rows);
+    const { volumes } = await shop.until('the stack is Healthy', ({ stacks }) => stacks?.[0]?.state === 'Healthy');
+    expect(volumes).toContainEqual(expect.objectContaining({ name: 'shop_rows', node: source, state: 'Bound' }));
+    expect(volumes?.filter(({ moveSource }) => moveSource)).toEqual([]);
   });
 });

@@ -92,4 +92,24 @@ describe('the copies of a move', () => {
       harness.docker('run', '--rm', '-v', `${name}:/data`, RESTIC_IMAGE, 'ls', '-A', '/data');
     expect([await list('db'), await list(volume)]).toEqual(['', '.skep_before_1\ncounter']);
   });
+
+  it('can be swapped back in by a service that shares the volume, which keeps the current data', async () => {
+    const inVolume = (name: string, script: string) =>
+      harness.docker('run', '--rm', '-v', `${name}:/data`, RESTIC_IMAGE, 'sh', '-c', `cd /data && ${script}`);
+    const counter = await inVolume('skep-replaced-db_moved_1-0', 'chmod 750 . && cat counter');
+    await inVolume('db', 'echo other >restored');
+    const swap = { kind: 'swap', sources, mark: '_before_2', undoes: '_moved_1' } as const;
+    const result = { problem: null, replaced: ['skep-replaced-sharer_before_2-0'] };
+    expect(await harness.work('sharer', { ...swap, undoes: '_moved_0' })).toMatchObject({ isUnchanged: true });
+    expect(await harness.work('sharer', swap)).toEqual(result);
+    // A repeated request changes nothing.
+    expect(await harness.work('sharer', { ...swap, mark: '_before_3' })).toEqual(result);
+    expect(await inVolume('db', 'ls -A && stat -c %a . && cat counter')).toBe(`counter\n750\n${counter}`);
+    expect(await inVolume('skep-replaced-sharer_before_2-0', 'cat restored')).toBe('other');
+    expect(await harness.docker('volume', 'ls', '-q')).not.toContain('_moved_');
+
+    const undo = { ...swap, mark: '_before_4', undoes: '_before_2' };
+    expect(await harness.work('sharer', undo)).toMatchObject({ problem: null });
+    expect(await inVolume('db', 'ls -A')).toBe('restored');
+  });
 });

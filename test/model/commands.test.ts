@@ -38,6 +38,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   saveSecrets: [SKEP.saveSecrets('prod'), SKEP.saveSecrets('prod', 'shop')],
   purgeSecrets: [SKEP.purgeSecrets('prod', 'shop')],
   undoRestore: [SKEP.undoRestore('shop', 'shop_db')],
+  returnToSource: [SKEP.returnToSource('shop', 'shop_db', 'w1')],
   crash: [SKEP.crash('shop')],
   confirm: [SKEP.confirm('shop'), SKEP.confirm('shop', 'a1b2')],
   confirmUpgrade: [SKEP.confirmUpgrade('shop', 'a1b2')],

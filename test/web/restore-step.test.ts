@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { restoreStep, startEmptyStep } from '../../src/model/problems/lost-data-node.ts';
+import { startEmptyStep } from '../../src/model/problems/lost-data-node.ts';
+import { restoreStep } from '../../src/model/problems/recovery-steps.ts';
 import { Steps } from '../../src/web/next-steps.tsx';
 
 it.each([

@@ -173,6 +173,12 @@ async function remove(item: Item, { yesIKnow }: ReplacedFlags, session: Session)
     item.origin === 'restore'
       ? [`The ${item.upgradedFrom ? 'upgrade' : 'restore'} that replaced this data can then no longer be undone`]
       : [];
+  const isWayBack = cluster.status.status.volumes?.some(
+    ({ name, node, moveSource }) =>
+      moveSource && node === item.node && item.copies.some(({ source }) => source === name),
+  );
+  if (item.origin === 'move' && isWayBack)
+    undo.push(`The move from ${item.node} is not verified, so these files may have writes that no other copy has`);
   await assertIdle(item, cluster);
   await confirmSteps(
     { name: cluster.name, steps: [`Permanently delete ${description}`, ...undo], confirmation: yesIKnow },

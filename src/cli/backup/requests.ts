@@ -30,12 +30,16 @@ const ACKNOWLEDGE_MS = 30_000;
 /** The planner drops a request without a deadline that has not started after this long. */
 const QUEUE_LIMIT_MS = 86_400_000;
 
-/** Returns the status of a cluster with backups. Refuses, before anything is queued, to wait without a controller. */
+/**
+ * Returns the status of a cluster with backups. Refuses, before anything is queued, to wait without a controller.
+ * @param needsBackups false if the request also applies to a service that is not backed up
+ */
 export async function statusForRequest(
   name: string,
   { wait }: WaitFlags,
   paths: Paths,
   context: CliContext,
+  needsBackups = true,
 ): Promise<StatusFile> {
   await assertClusterKnown(name, paths);
   if (wait && !(await hasController(paths, context)))
@@ -43,6 +47,7 @@ export async function statusForRequest(
       `No controller is running, so the request was not queued. ${startControllerAdvice(await readController(paths.status))}`,
     );
   const file = await readStatus(paths.status, name);
+  if (file && !needsBackups) return file;
   const awaited = file && !file.status.backups ? awaitedStackOf(file.status) : null;
   if (awaited !== null) throw badInput(`${name} has no service to back up or restore yet: ${awaited}`);
   if (!file?.status.backups)
@@ -148,10 +153,11 @@ function follow(
   return null;
 }
 
-function describeRequest({ kind, service, snapshot, empty }: DataIntentRequest): string {
+function describeRequest({ kind, service, snapshot, empty, to }: DataIntentRequest): string {
   if (kind === 'save') return `backup of ${service}`;
   if (empty) return `empty start of ${service}`;
-  return snapshot ? `restore of ${service}` : `undo of the restore of ${service}`;
+  if (snapshot) return `restore of ${service}`;
+  return to ? `return of ${service} to ${to}` : `undo of the restore of ${service}`;
 }
 
 const hasController = async ({ status }: Paths, { clock }: CliContext): Promise<boolean> =>

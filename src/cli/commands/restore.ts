@@ -39,7 +39,12 @@ export const addRestore: AddCommand = ({ register, context, action }) => {
         'to',
       ]),
     )
-    .addOption(new Option('--undo', 'revert the last restore').conflicts([...BACKUP_OPTIONS, 'to', 'empty']))
+    .addOption(
+      new Option(
+        '--undo',
+        'revert the last restore; with --to, return to the files that an unverified move left on that node',
+      ).conflicts([...BACKUP_OPTIONS, 'empty']),
+    )
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(withWaitOptions(command), 'specs', 'status', 'state').action(
     action(async (name: string, service: string | undefined, flags: RestoreFlags & PathFlags) => {

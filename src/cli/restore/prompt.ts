@@ -1,7 +1,10 @@
 import { formatByteSize } from '../../model/bytes.ts';
 import { SKEP } from '../../model/commands.ts';
+import { latestSourceOf, type MoveSource } from '../../model/data/move-source.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import { describeDivergence, isBackupLater } from '../../model/problems/recovery-steps.ts';
+import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
+import { moveSourcesIn } from '../../model/status/volume-status.ts';
 import type { leftAsIs } from '../../operations/restore/left-as-is.ts';
 import type { RestoredMounts } from '../../operations/restore/mounts.ts';
 import type { PlannedRestore } from '../../operations/restore/plan-restores.ts';
@@ -13,7 +16,10 @@ import type { RestoreFlags } from './flags.ts';
 
 const REPLICA_WARNING = 'Database replicas and standbys cannot follow this change: rebuild them afterwards';
 
-const describeAffectedServices = ({ service, sharedWith = [] }: ServiceBackup): string =>
+const describeAffectedServices = ({
+  service,
+  sharedWith = [],
+}: Pick<ServiceBackup, 'service' | 'sharedWith'>): string =>
   sharedWith.length === 0 ? service : `${service} and, because they share volumes, ${sharedWith.join(', ')}`;
 
 export function restoreSteps(
@@ -135,3 +141,55 @@ export const emptySteps = (cluster: string, backup: ServiceBackup): readonly str
     ? `Keep the last of them as the default for a restore, until you accept the new data with: ${SKEP.backUp(cluster, backup.service)}`
     : `Treat ${backup.service} as a new service, which is unrelated to ${backup.renamedFrom}`,
 ];
+
+/**
+ * Points out the files on the source of an unverified move, which a restore or an empty start would not use.
+ * @param backupAt when the chosen backup started, in ms since the epoch
+ */
+export function moveSourceSteps(
+  { metadata, status }: StatusFile,
+  service: string,
+  backupAt?: number,
+): readonly string[] {
+  const source = latestSourceOf(service, moveSourcesIn(status.volumes));
+  if (!source) return [];
+  const keep = `Leave the files that the move of ${service} set aside on ${source.node}`;
+  const command = SKEP.returnToSource(metadata.name, service, source.node);
+  if (source.isDiverged)
+    return [`${keep}: ${describeDivergence(service, source)}. To return to those files instead, run: ${command}`];
+  const files = `${keep}. They have all writes up to ${formatUtcTime(source.until)}`;
+  if (backupAt !== undefined && isBackupLater(backupAt, source)) return [`${files}, so this backup is newer`];
+  const comparison = backupAt === undefined ? '' : `, so they are newer than this backup`;
+  return [`${files}${comparison}. To lose fewer writes, answer no and run: ${command}`];
+}
+
+export function returnSteps({ metadata, status }: StatusFile, service: string, source: MoveSource): readonly string[] {
+  const { node, until, services } = source;
+  const {
+    snapshot,
+    sharedWith,
+    way,
+    undoImage,
+    replacedAt = '',
+  } = status.backups?.find((backup) => backup.service === service) ?? {};
+  const group = describeAffectedServices({
+    service,
+    sharedWith: sharedWith ?? services.filter((name) => name !== service),
+  });
+  const time = formatUtcTime(until);
+  const backupAt = snapshot && Date.parse(snapshot.at);
+  const backup = backupAt && `The last backup, of ${formatUtcTime(backupAt)}, is`;
+  const comparison =
+    backupAt && isBackupLater(backupAt, source)
+      ? `${backup} newer. To restore it instead, answer no and run: ${SKEP.restore(metadata.name, service)}`
+      : backup && `${backup} older`;
+  return [
+    `Return ${service} to the files that its move set aside on ${node}, which have all writes up to ${time}${comparison && !source.isDiverged ? `. ${comparison}` : ''}`,
+    `Stop ${group}, swap in those files, and restart on ${node}. Clients are disconnected`,
+    `${service} loses all changes made after ${time}. Its current data is kept, if its node still exists${source.isDiverged ? `. Note that ${describeDivergence(service, source)}` : ''}`,
+    ...(undoImage !== undefined && Date.parse(replacedAt) > until
+      ? ['Run the major version that wrote those files again. Revert the compose file too']
+      : []),
+    ...(way && way !== 'files' ? [REPLICA_WARNING] : []),
+  ];
+}

@@ -1,7 +1,9 @@
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
+import { latestSourceOf } from '../../model/data/move-source.ts';
 import type { Snapshot } from '../../model/data/snapshot.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import { moveSourcesIn } from '../../model/status/volume-status.ts';
 import { leftAsIs } from '../../operations/restore/left-as-is.ts';
 import { busyReason, planRestores } from '../../operations/restore/plan-restores.ts';
 import { printable } from '../../report/printable.ts';
@@ -12,7 +14,15 @@ import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import type { RestoreFlags } from './flags.ts';
-import { emptySteps, leftAsIsSteps, rerunAdvice, restoreSteps, undoSteps } from './prompt.ts';
+import {
+  emptySteps,
+  leftAsIsSteps,
+  moveSourceSteps,
+  rerunAdvice,
+  restoreSteps,
+  returnSteps,
+  undoSteps,
+} from './prompt.ts';
 
 interface Proposal {
   readonly steps: readonly string[];
@@ -34,7 +44,8 @@ export async function restore(
   if (service === undefined && (flags.undo || flags.empty || flags.fromService !== undefined))
     throw badInput('--undo, --empty and --from-service require a service');
   if (service === undefined && flags.exclude) throw badInput('--exclude requires a service');
-  const file = await statusForRequest(name, flags, paths, context);
+  const source = flags.undo && flags.to;
+  const file = await statusForRequest(name, flags, paths, context, source === undefined);
   let listing: Promise<readonly Snapshot[]> | undefined;
   const list = () => {
     listing ??= listSnapshots(name, flags.fromCluster ?? name, paths, context).then(({ snapshots }) => snapshots);
@@ -46,7 +57,9 @@ export async function restore(
     skipped,
     jobs = [],
   } = service !== undefined && (flags.undo || flags.empty)
-    ? proposeWithoutBackup(file, findServiceBackup(file, service), flags)
+    ? source === undefined
+      ? proposeWithoutBackup(file, findServiceBackup(file, service), flags)
+      : proposeReturn(file, service, source)
     : await proposeRestores(file, service, flags, list, context.clock.now());
   if (requests.length === 0)
     throw new CliError(skipped.join('\n'), service === undefined ? EXIT.failure : EXIT.badInput);
@@ -57,7 +70,25 @@ export async function restore(
   return skipped.length > 0 && code === EXIT.success ? EXIT.failure : code;
 }
 
-/** For `--empty` and `--undo`. */
+/** For `--undo --to`. The service may have no backup method. */
+function proposeReturn(file: StatusFile, service: string, node: string): Proposal {
+  const sources = moveSourcesIn(file.status.volumes).filter(({ services }) => services.includes(service));
+  const source = latestSourceOf(
+    service,
+    sources.filter((candidate) => candidate.node === node),
+  );
+  if (!source) {
+    const allowed = [...new Set(sources.map((candidate) => candidate.node))].join(', ') || 'none';
+    throw badInput(
+      `${node} is not the source of an unverified move of ${service} (allowed: ${allowed}). To undo a restore, omit --to`,
+    );
+  }
+  const busy = busyReason(file, { service, sharedWith: [...source.services] });
+  if (busy !== null) throw badInput(`Cannot change the data of ${service}: ${busy}`);
+  return { steps: returnSteps(file, service, source), requests: [{ kind: 'restore', service, to: node }], skipped: [] };
+}
+
+/** For `--empty`, and `--undo` without `--to`. */
 function proposeWithoutBackup(file: StatusFile, backup: ServiceBackup, { empty }: RestoreFlags): Proposal {
   const { service, state, restored } = backup;
   const busy = busyReason(file, backup);
@@ -66,7 +97,7 @@ function proposeWithoutBackup(file: StatusFile, backup: ServiceBackup, { empty }
     if (state !== 'AwaitingRestore')
       throw badInput(`${service} is not waiting for a restore, so --empty does not apply`);
     return {
-      steps: emptySteps(file.metadata.name, backup),
+      steps: [...emptySteps(file.metadata.name, backup), ...moveSourceSteps(file, service)],
       requests: [{ kind: 'restore', service, empty }],
       skipped: [],
     };
@@ -86,7 +117,11 @@ async function proposeRestores(
   const { dropDatabases, ignoreErrors } = flags;
   const left = leftAsIs(planned, file.status);
   return {
-    steps: [...restoreSteps(file.metadata.name, planned, flags, now), ...leftAsIsSteps(left)],
+    steps: [
+      ...restoreSteps(file.metadata.name, planned, flags, now),
+      ...leftAsIsSteps(left),
+      ...planned.flatMap(({ backup, snapshot }) => moveSourceSteps(file, backup.service, snapshot.at)),
+    ],
     jobs: left.jobs,
     requests: planned.map(({ backup, snapshot, mounts, to }) => ({
       kind: 'restore',

@@ -17,7 +17,7 @@ import type { ObservedStack } from '../../model/stack.ts';
 import type { Step } from '../../model/step.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { withoutRestoredData } from './drains/restored-data.ts';
-import { withoutEmptiedVolumes } from './moves/emptied.ts';
+import { withMoveSources, withoutEmptiedVolumes } from './moves/emptied.ts';
 import { holdLabelOf, membersWithoutMachine, type Node, nodesOf } from './nodes.ts';
 
 /** Planner inputs other than the declared and the observed state. */
@@ -116,7 +116,11 @@ export function situationOf(
     desired.spec.spec.stacks,
   );
   const copies = recordedCopies(record, listedSwarm?.services);
-  const afterMoves = withoutEmptiedVolumes(observedInfrastructure, listedSwarm, copies);
+  const afterMoves = withoutEmptiedVolumes(
+    withMoveSources(observedInfrastructure, listedSwarm, copies),
+    listedSwarm,
+    copies,
+  );
   const infrastructure = withoutRestoredData(afterMoves, listedSwarm, copies);
   const nodes = nodesOf(infrastructure, listedSwarm, desired.pools);
   const orphanedMembers = listedSwarm ? membersWithoutMachine(nodes, listedSwarm) : [];

@@ -1,5 +1,6 @@
-import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
+import { recordedCopies } from '../../model/data/legacy-volumes.ts';
+import { latestSourceOf, moveSourceOf } from '../../model/data/move-source.ts';
 import { localSourcesOf } from '../../model/data/sources.ts';
 import { volatileDataAdvice, volatileDataOf } from '../../model/data/volatile-data.ts';
 import { nodesRunning } from '../../model/data/volume-locations.ts';
@@ -8,13 +9,18 @@ import { type Advice, commandStep, losingData, remediedBy } from '../../model/di
 import { keptDiskAdvice } from '../../model/instance.ts';
 import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
-import { isDestroyed, restoreStep, sinceDestroyed } from '../../model/problems/lost-data-node.ts';
+import { isAwaitingRestore } from '../../model/policy/pinned-node.ts';
+import { isDestroyed, sinceDestroyed } from '../../model/problems/lost-data-node.ts';
+import { recoverySteps } from '../../model/problems/recovery-steps.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
+import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus, Notice } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { isDiscarded } from '../../model/swarm/local-data-item.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
+import { pinOf } from '../plan/backups/data-nodes.ts';
 import { lacksRepository, servicesNeedingBackup } from '../plan/backups/method.ts';
+import { isJob } from '../plan/drains/placement.ts';
 import type { StatusInput } from './status-input.ts';
 
 type Backups = NonNullable<ClusterStatus['backups']>;
@@ -109,7 +115,7 @@ export function anonymousVolumeNotices(
 
 interface Machines {
   readonly infrastructure: InfrastructureView;
-  readonly spec: ClusterSpec;
+  readonly record: ClusterRecord;
 }
 
 export const backupNotices = (
@@ -117,7 +123,33 @@ export const backupNotices = (
   backups: Backups,
   swarm: Observed['swarm'],
   machines?: Machines,
-): Notice[] => [...fullRepositoryNotice(backups), ...serviceNotices(cluster, backups, swarm, machines)];
+): Notice[] => {
+  const notices = [...fullRepositoryNotice(backups), ...serviceNotices(cluster, backups, swarm, machines)];
+  const isReported = (service: string): boolean =>
+    notices.some(({ kind, subject }) => kind === 'DataNodeLost' && subject?.name === service);
+  if (!machines || !swarm.ok || !swarm.value) return notices;
+  const view = swarm.value;
+  // A service without a backup can still return to the source of its move.
+  const moved = moveSourcesOf(view, machines).flatMap((source) => source?.services ?? []);
+  const others = view.services.filter(
+    (service) => moved.includes(service.name) && !isJob(service) && !isReported(service.name),
+  );
+  return [
+    ...notices,
+    ...others.flatMap((service) => {
+      const node = pinOf(service);
+      const isLost = node !== null && !isUp(node, view) && !isAwaitingRestore(service) && service.replicas !== 0;
+      return isLost ? dataNodeNotice(cluster, service.name, node, undefined, view, machines) : [];
+    }),
+  ];
+};
+
+const moveSourcesOf = ({ services }: SwarmView, { record }: Machines) =>
+  recordedCopies(record, services).map((copy) => moveSourceOf(copy, record, services));
+
+/** The swarm decides: the status shows a server that is off and one whose SSH fails both as unknown. */
+const isUp = (node: string, { members }: SwarmView): boolean =>
+  members.some(({ hostname, state }) => hostname === node && state !== 'down');
 
 /** One notice for all services. Unlike other failed backups, this does not end without an operator. */
 function fullRepositoryNotice(backups: Backups): Notice[] {
@@ -209,34 +241,38 @@ function stateNotice(cluster: string, { service, state, because }: Backups[numbe
 }
 
 /** An unreachable node may still be taking writes, so only an operator may decide to restore elsewhere. */
-function lostNodeNotice(
-  cluster: string,
-  backup: Backups[number],
-  { members, services }: SwarmView,
-  machines?: Machines,
-): Notice[] {
+function lostNodeNotice(cluster: string, backup: Backups[number], swarm: SwarmView, machines?: Machines): Notice[] {
   const { service, state, node, snapshot, restoreTo } = backup;
-  // The swarm decides: the status shows a server that is off and one whose SSH fails both as unknown.
-  const isUp = members.some(({ hostname, state }) => hostname === node && state !== 'down');
-  if (node === undefined || isUp || !snapshot || restoreTo === undefined || restoreTo === node) return [];
+  if (node === undefined || isUp(node, swarm) || !snapshot || restoreTo === undefined || restoreTo === node) return [];
   if (state === 'AwaitingRestore' || state === 'Running') return [];
   // skep itself removes nodes with such data.
-  if (services.some(({ name, labels }) => name === service && isDiscarded(labels))) return [];
-  const isGone = machines !== undefined && isDestroyed(node, machines.infrastructure, machines.spec);
-  return [
-    {
-      kind: 'DataNodeLost',
-      subject: serviceSubject(service),
-      what: `the data of ${service} is on ${node}, which is down or has left the swarm`,
-      ...remediedBy(
-        !isGone && (keptDiskAdvice(machines?.infrastructure.keptDisks, node) ?? `bring ${node} back`),
-        restoreStep(
-          isGone ? sinceDestroyed(node) : 'if that node is permanently lost',
-          cluster,
-          node,
-          fromIsoTime(snapshot.at),
-        ),
+  if (swarm.services.some(({ name, labels }) => name === service && isDiscarded(labels))) return [];
+  return [dataNodeNotice(cluster, service, node, fromIsoTime(snapshot.at), swarm, machines)];
+}
+
+/** @param backupAt when the last backup started, in ms since the epoch */
+function dataNodeNotice(
+  cluster: string,
+  service: string,
+  node: string,
+  backupAt: number | undefined,
+  swarm: SwarmView,
+  machines?: Machines,
+): Notice {
+  const isGone = machines !== undefined && isDestroyed(node, machines.infrastructure, machines.record.spec);
+  return {
+    kind: 'DataNodeLost',
+    subject: serviceSubject(service),
+    what: `the data of ${service} is on ${node}, which is down or has left the swarm`,
+    ...remediedBy(
+      !isGone && (keptDiskAdvice(machines?.infrastructure.keptDisks, node) ?? `bring ${node} back`),
+      ...recoverySteps(
+        isGone ? sinceDestroyed(node) : 'if that node is permanently lost',
+        cluster,
+        service,
+        backupAt === undefined ? undefined : { node, at: backupAt },
+        machines && latestSourceOf(service, moveSourcesOf(swarm, machines)),
       ),
-    },
-  ];
+    ),
+  };
 }

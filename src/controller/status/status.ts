@@ -77,9 +77,7 @@ function statusFileOf(input: StatusInput): StatusFile {
       observed.cluster,
       backups,
       observed.swarm,
-      observed.infrastructure.ok && record
-        ? { infrastructure: observed.infrastructure.value, spec: record.spec }
-        : undefined,
+      observed.infrastructure.ok && record ? { infrastructure: observed.infrastructure.value, record } : undefined,
     ),
     ...anonymousVolumeNotices(observed, backups),
     ...jobNotices(observed.cluster, jobs),
@@ -244,7 +242,7 @@ function pendingDeletionOf({
 }
 
 function holdsOf({ plan, before, observed }: StatusInput): ClusterStatus['holds'] {
-  return plan.holds.map((hold) => {
+  return plan.holds.map(({ purpose: _, ...hold }) => {
     const previous = before?.status.holds.find(
       (candidate) => candidate.reason === hold.reason && candidate.what === hold.what,
     );

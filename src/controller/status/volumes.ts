@@ -2,6 +2,7 @@ import { lastGoodOf } from '../../model/data/backups.ts';
 import { backsUp, describeDatabase, userOf } from '../../model/data/data-users.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { servicesInMove } from '../../model/data/move.ts';
+import { moveSourceOf } from '../../model/data/move-source.ts';
 import { nodesRunning } from '../../model/data/volume-locations.ts';
 import { isCurrent, type VolumeCopy } from '../../model/data/volumes.ts';
 import { isoTime } from '../../model/iso-time.ts';
@@ -41,6 +42,7 @@ function statusOf(copy: VolumeCopy, record: ClusterRecord, swarm: SwarmView): Vo
   ];
   const times = backups.flatMap((backup) => backup?.at ?? []);
   const [lastUser] = recorded;
+  const moved = moveSourceOf(copy, record, swarm.services);
   return {
     name: source,
     node: disk?.node ?? null,
@@ -49,6 +51,14 @@ function statusOf(copy: VolumeCopy, record: ClusterRecord, swarm: SwarmView): Vo
     ...(users.length === 0 && lastUser !== undefined && { lastUser }),
     contents: mark === 'emptied' ? 'empty' : database ? describeDatabase(database) : 'files',
     lastBackupAt: times.length > 0 ? isoTime(Math.max(...times)) : null,
+    ...(moved && {
+      moveSource: {
+        until: isoTime(moved.until),
+        services: [...moved.services],
+        isDiverged: moved.isDiverged,
+        ...(moved.restoredFrom !== undefined && { restoredFrom: isoTime(moved.restoredFrom) }),
+      },
+    }),
   };
 }
 

@@ -105,7 +105,7 @@ export interface Swap {
   readonly kind: 'swap';
   readonly sources: readonly string[];
   readonly mark: string;
-  /** Undo a restore: swap in the data that was replaced under this earlier mark, instead of staged data. */
+  /** Swap in the data that a restore or a move has set aside under this earlier mark, instead of staged data. */
   readonly undoes?: string;
 }
 

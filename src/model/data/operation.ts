@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { actionSchema, machineSchema } from './recorded-work.ts';
+import { actionSchema, machineSchema, type RecordedAction } from './recorded-work.ts';
+import { isMoveMark } from './replaced-data.ts';
 import { databaseSetupSchema, replicationSchema } from './version-change.ts';
 
 /** The backup, restore, restore test or pruning in progress. A cluster runs one at a time. */
@@ -84,7 +85,7 @@ const restoreSchema = z.object({
   kind: z.literal('restore'),
   phase: z.enum(['stage', 'stop', 'dump', 'abort', 'swap', 'start', 'check', 'discard', 'finish']),
   upgrade: z.exactOptional(upgradeSchema),
-  /** When the restored backup was taken. */
+  /** When the restored backup was taken, or the move to whose files the services return stopped them. */
   from: z.number(),
   /** Identifies the staged data, and then the replaced data. */
   mark: z.string(),
@@ -129,6 +130,13 @@ export const isUpgrade = (
   operation: Operation | undefined,
 ): operation is RestoreOperation & Required<Pick<RestoreOperation, 'upgrade'>> =>
   operation?.kind === 'restore' && operation.upgrade !== undefined && !operation.request;
+
+/**
+ * Whether the swap brings back the files that a move has set aside on its source.
+ * @param mark only those of this move
+ */
+export const isReturn = (swap: RecordedAction, mark?: string): boolean =>
+  swap.kind === 'swap' && isMoveMark(swap.undoes ?? '') && (mark === undefined || mark === swap.undoes);
 
 /** Whether an upgrade is in its first step, in which the service still runs. */
 export const isCheckingUpgrade = (operation: Operation): boolean =>

@@ -34,6 +34,22 @@ const databaseSchema = z.object({
 });
 export type DatabaseContents = Stored<typeof databaseSchema>;
 
+/** A move that has emptied a volume, and whose source must keep its files. */
+const unverifiedSchema = z.object({
+  /** When the move ended. */
+  at: z.number(),
+  /** A digest of the IDs of the tasks that have run on the destination since `since`, or empty if one is missing. */
+  since: z.number(),
+  tasks: z.string(),
+  /** When the move stopped the services. */
+  stoppedAt: optional(z.number()),
+  /** The host name that has the delivered data. Empty once other data has replaced that. Omitted by skep 0.12. */
+  to: optional(z.string()),
+  /** Names the volumes in which the source has set its files aside. Omitted by skep 0.12. */
+  aside: optional(z.object({ service: z.string(), mark: z.string() })),
+});
+export type UnverifiedMove = Stored<typeof unverifiedSchema>;
+
 const copySchema = z.object({
   /** The index in `disks`. Omitted for a volume that all nodes can mount. */
   disk: optional(z.int()),
@@ -59,13 +75,12 @@ const copySchema = z.object({
   /** See the table at `VolumeCopy`. */
   mark: optional(z.enum(['lost', 'superseded', 'emptied', 'abandoned'])),
   /**
-   * Set on the copy that a move has emptied, until the services have proved to work on the destination. `at` is when the
-   * move ended. `tasks` is a digest of the IDs of the tasks that have run there since `since`, or empty if one is missing.
-   * `stoppedAt` is when the move stopped the services.
+   * Set on the source of a move, until the services have proved to work on the delivered data. `earlier` has the failed
+   * verifications of earlier moves from this disk, the latest first.
    */
-  unverified: optional(
-    z.object({ at: z.number(), since: z.number(), tasks: z.string(), stoppedAt: optional(z.number()) }),
-  ),
+  unverified: optional(unverifiedSchema.extend({ earlier: optional(z.array(unverifiedSchema)) })),
+  /** A verified move of data that has no backup. It is unverified again if its destination fails while the source exists. */
+  verified: optional(unverifiedSchema),
   /** The keys of the confirmed findings about this copy, until the change has happened or is reverted. */
   allowed: optional(z.array(z.string())),
   /** An operator has agreed that its users continue without it. */
@@ -138,9 +153,11 @@ export type DataRecord = Stored<typeof dataRecordSchema>;
  *                 | and left an empty        | (`withEmptied`).                           |
  *                 | volume.                  |                                            |
  * ----------------+--------------------------+--------------------------------------------+----------------------------
- * Unverified:     | It is emptied, but its   | A move of a running service empties its    | The move is verified
- * `unverified`    | node must stay, with the | source (`withEmptied`).                    | (`withVerification`), or it
- *                 | files as of the stop.    |                                            | is in use again.
+ * Unverified:     | Its node must stay, with | A move of a running service empties its    | The move is verified, the
+ * `unverified`    | the files that a move    | source (`movesFrom`). It outlasts a        | services return to the
+ *                 | has set aside.           | restore onto that node.                    | files, or the move has
+ *                 |                          |                                            | failed and they are deleted
+ *                 |                          |                                            | (`withVerification`).
  * ----------------+--------------------------+--------------------------------------------+----------------------------
  * Abandoned:      | No service needs its     | Its users leave a given-up copy            | It is in use again.
  * `mark`          | data.                    | (`withDecision`, `afterLeaving`,           |

@@ -1,7 +1,5 @@
 import type { ClusterSpec } from '../cluster-spec/schema.ts';
-import { SKEP } from '../commands.ts';
-import { commandStep, losingData, type NextStep, safestFirst, stepsOrText } from '../diagnosis.ts';
-import { formatUtcTime } from '../iso-time.ts';
+import { losingData, type NextStep, safestFirst, stepsOrText } from '../diagnosis.ts';
 import type { InfrastructureView } from '../observed.ts';
 import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterStatus } from '../status/status.ts';
@@ -62,21 +60,6 @@ export function isDestroyed(
     return false;
   return machines.every(({ id, instance }) => id !== node || instance?.state === 'terminated');
 }
-
-/**
- * Restores the data of a lost node.
- * @param backupAt when the backup started, in ms since the epoch
- */
-export const restoreStep = (condition: string, cluster: string, node: string, backupAt: number): NextStep =>
-  losingData(
-    commandStep(
-      `${condition}, restore the backup of ${formatUtcTime(backupAt)}: `,
-      SKEP.restoreLostNode(cluster, node),
-      ' (later writes are lost)',
-    ),
-  );
-
-export const isRestoreStep = ({ command }: NextStep): boolean => command?.split(' ').includes('--lost-node') === true;
 
 /** The condition of the steps for a node that `isDestroyed`. */
 export const sinceDestroyed = (node: string): string => `because ${node} no longer exists`;

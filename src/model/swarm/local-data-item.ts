@@ -35,6 +35,9 @@ export const localDataItemSchema = z.object({
 });
 export type LocalDataItem = Readonly<z.output<typeof localDataItemSchema>>;
 
+/** A listing omits the items beyond this limit, because a report must fit in the DynamoDB table. */
+export const MAX_LISTED_ITEMS = 200;
+
 export const isDiscarded = (labels: Readonly<Record<string, string>> | null | undefined): boolean =>
   labels?.[LABEL.data] === 'discard';
 

@@ -49,7 +49,10 @@ export async function planRestores(
 }
 
 /** A second restore would replace the result of the first, and `--undo` would then no longer reach the original data. */
-export function busyReason({ metadata, status }: StatusFile, backup: ServiceBackup): string | null {
+export function busyReason(
+  { metadata, status }: StatusFile,
+  backup: Pick<ServiceBackup, 'service' | 'sharedWith'>,
+): string | null {
   const active = activeRestoreOf(backup, status);
   if (!active) return null;
   return `a restore of ${active.service} is already ${active.state.toLowerCase()}. To follow it, run: ${SKEP.status(metadata.name)}`;

@@ -1,7 +1,13 @@
 import type { Engine } from '../../docker/engine.ts';
 import { holdsDatabase } from '../../model/data/database-directory.ts';
 import { databaseImageOf } from '../../model/data/database-image.ts';
-import { isDiscarded, isLocalFolder, isLocalVolume, type LocalDataItem } from '../../model/swarm/local-data-item.ts';
+import {
+  isDiscarded,
+  isLocalFolder,
+  isLocalVolume,
+  type LocalDataItem,
+  MAX_LISTED_ITEMS,
+} from '../../model/swarm/local-data-item.ts';
 import { type ContainerRun, lastOverlapOf, readRuns } from './container-runs.ts';
 
 /** The fields that skep reads from `GET /volumes`. */
@@ -33,8 +39,6 @@ interface MountRow {
   readonly RW: boolean;
 }
 
-/** Items beyond this limit are only counted, because a report must fit in the DynamoDB table. */
-const MAX_LISTED_ITEMS = 200;
 const SERVICE_LABEL = 'com.docker.swarm.service.name';
 const TASK_LABEL = 'com.docker.swarm.task.id';
 /** An anonymous volume, which Docker removes together with its container. */

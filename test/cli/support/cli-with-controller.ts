@@ -24,12 +24,13 @@ interface Overrides {
   readonly managers?: 1 | 3 | 5;
 }
 
-export async function createCliWithController({
-  answer = null,
-  provider = (raw) => raw,
-  managers = 3,
-}: Overrides = {}): Promise<Workspace> {
-  const sim = await aCluster({ managers, workers: { web: 1 } });
+export const createCliWithController = async ({ managers = 3, ...overrides }: Overrides = {}): Promise<Workspace> =>
+  createCliBeside(await aCluster({ managers, workers: { web: 1 } }), overrides);
+
+export async function createCliBeside(
+  sim: SimulatedController,
+  { answer = null, provider = (raw) => raw }: Overrides = {},
+): Promise<Workspace> {
   const asked = { ...provider(sim.provider), close: async () => {} };
   const harness = await createCliHarness({ provider: async () => asked, ask: async () => answer });
   const context: CliContext = { ...harness.context, clock: sim.clock };

@@ -41,8 +41,8 @@ const PSQL = 'PGPASSWORD=secret PGCONNECT_TIMEOUT=5 timeout 30 psql -U postgres 
 /** Runs the query on the first address in `/nodes` that has the database. */
 const onAnyNode = (query: string): string =>
   `(for h in $(cat /nodes); do ${PSQL} -h $h -c '${query}' && exit; done; false)`;
-/** Prints the ID of each acknowledged row. */
-const CLIENT = `while :; do ${onAnyNode('insert into t default values returning i')} 2>/dev/null; sleep 0.5; done`;
+/** Prints the ID of each acknowledged row, and when the server that acknowledged it started. */
+const CLIENT = `while :; do ${onAnyNode('insert into t default values returning i, pg_postmaster_start_time()')} 2>/dev/null; sleep 0.5; done`;
 
 const deploy = (backup: string, replicas: number, role: string | undefined) => ({
   replicas,
@@ -119,7 +119,9 @@ export async function openStatefulShop(site: ShopSite) {
       for (const hold of status.holds) holds.set(`${hold.what}: ${hold.why}`, hold.reason);
       const nodes = status.nodes.flatMap((node) => (Object.keys(node.services ?? {}).length > 0 ? node.name : []));
       if (String(nodes) !== lastNodes) {
-        addresses = (await Promise.all(nodes.map((node) => addressOf(engine, site.containerOf(node))))).filter(Boolean);
+        addresses = (
+          await Promise.all(nodes.map((node) => addressOf(engine, site.containerOf(node)).catch(() => '')))
+        ).filter(Boolean);
         await engine.docker('exec', 'client', 'sh', '-c', `echo ${addresses.join(' ')} >/nodes`);
         lastNodes = String(nodes);
       }
@@ -178,6 +180,20 @@ export async function openStatefulShop(site: ShopSite) {
     expect([...rows, ...files].filter((id) => !stored.has(id))).toEqual([]);
   }
 
+  /** The rows that the database had acknowledged before it last started. */
+  async function rowsOfEarlierServers(): Promise<readonly string[]> {
+    const lines = (await engine.docker('logs', 'client')).split('\n').filter((line) => idsIn(line).length > 0);
+    const [, startedAt = ''] = lines.at(-1)?.split('|') ?? [];
+    return idsIn(lines.filter((line) => !line.endsWith(startedAt)).join());
+  }
+
+  async function expectRows(rows: readonly string[]): Promise<void> {
+    await until('the database runs', ({ nodes }) => nodes.some(({ services = {} }) => 'shop_db' in services));
+    const stored = new Set(idsIn(await sql('select i from t')));
+    log(`${rows.length} rows are expected, and ${stored.size} are stored`);
+    expect([rows.length > 0, rows.filter((id) => !stored.has(id))]).toEqual([true, []]);
+  }
+
   /** Waits until the cluster is Healthy without any of the old nodes, and expects that it has as many as before. */
   async function expectReplaced(old: ClusterStatus['nodes']): Promise<void> {
     const isOld = (node: { readonly name: string }) => old.some((other) => other.name === node.name);
@@ -191,7 +207,7 @@ export async function openStatefulShop(site: ShopSite) {
     isClosed = true;
   }
 
-  return { commit, until, holds, start, expectAllWrites, expectReplaced, close };
+  return { commit, until, holds, start, expectAllWrites, rowsOfEarlierServers, expectRows, expectReplaced, close };
 }
 
 export type StatefulShop = Awaited<ReturnType<typeof openStatefulShop>>;

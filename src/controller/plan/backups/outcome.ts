@@ -4,6 +4,7 @@ import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backup
 import {
   type BackupOperation,
   isCheckingUpgrade,
+  isReturn,
   type Operation,
   type RequestResult,
   type RestoreOperation,
@@ -87,13 +88,16 @@ function backupOutcome(
 function restoreOutcome(operation: RestoreOperation, { aside }: ServiceBackupRecord, cluster: string): Outcome {
   const { service, node, from, problem, data, request, caveat } = operation;
   const isUndo = request?.kind === 'Undo';
+  const isOfMove = isReturn(operation.swap);
+  // A service without a backup method has no entry, and so no undo.
   const undoHint =
-    aside?.replaced?.length === 0
+    aside?.replaced?.length === 0 || (isOfMove && !aside)
       ? ''
       : `. ${offerCommand('To undo this and all writes since then', SKEP.undoRestore(cluster, service))}`;
-  const summary = isUndo
-    ? `undid the last ${operation.upgrade ? 'change of the major version' : 'restore'} of ${service}`
-    : `restored ${service} on ${node} from the backup of ${formatUtcTime(from)}`;
+  const undone = isOfMove
+    ? `returned ${service} to its files of ${formatUtcTime(from)} on ${node}`
+    : `undid the last ${operation.upgrade ? 'change of the major version' : 'restore'} of ${service}`;
+  const summary = isUndo ? undone : `restored ${service} on ${node} from the backup of ${formatUtcTime(from)}`;
   if (problem === undefined) {
     const replacedNote = aside?.replaced?.length ? `. The replaced data is in ${aside.replaced.join(', ')}` : '';
     return {
@@ -104,7 +108,7 @@ function restoreOutcome(operation: RestoreOperation, { aside }: ServiceBackupRec
   const failed = `the ${isUndo ? 'undo' : 'restore'} of ${service} failed: ${problem}`;
   const message = {
     old: `${failed}. The live data was not changed`,
-    unknown: `${failed}. The data on ${node} may be a mix of old and new, so skep does not start services on it. Run ${SKEP.restore(cluster, service)} again`,
+    unknown: `${failed}. The data on ${node} may be a mix of old and new, so skep does not start services on it. Run ${isOfMove ? SKEP.returnToSource(cluster, service, node) : SKEP.restore(cluster, service)} again`,
     new: `skep ${summary}, but ${problem}${undoHint}`,
   }[data];
   return { hasSucceeded: false, message };

@@ -1,7 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { isDiskMissing } from '../../../model/data/data-disks.ts';
-import type { RequestRef, RestoreOperation } from '../../../model/data/operation.ts';
+import { isReturn, type RequestRef, type RestoreOperation } from '../../../model/data/operation.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { type DataRequest, pendingRequests } from '../../../model/data/requests.ts';
 import { type BackupMethodName, nodeOf } from '../../../model/data/snapshot.ts';
@@ -17,11 +17,12 @@ import { toRecordedSnapshot } from './backup-result.ts';
 import { pinOf, reachableNode, restoreTarget, runningNode } from './data-nodes.ts';
 import { backupMethodOf, reasonCannotStop } from './method.ts';
 import { servicesToStop } from './restore-group.ts';
+import { planReturn } from './return.ts';
 import { serviceNamed, type Transition } from './transition.ts';
 
 /**
  * Turns the next request that can be acted on into an operation, or into its result. A request asks for a backup, a
- * restore, an undo or a start without data (`--empty`). A source is a named volume or a host directory.
+ * restore, an undo, a return to the files of a move, or a start without data (`--empty`). A source is a named volume or a host directory.
  */
 
 /** A request waits this long for its service to run or its node to respond. */
@@ -96,10 +97,14 @@ function decide(
 ): Decision {
   const service = serviceNamed(request.service, situation.swarm);
   if (!service) return wait(`the swarm has no service ${request.service}`);
+  const { ref, intent } = request;
+  if (ref.kind === 'Undo' && intent.to !== undefined) {
+    const plan = planReturn(service, intent.to, timestampSuffixOf(situation.now), situation);
+    return plan.ok ? startRestore(ref, service, intent.to, plan.value, situation) : refuse(plan.problem);
+  }
   const method = backupMethodOf(service);
   const entry = entries[service.name];
   if (!method || !entry) return refuse(`${service.name} has no backup method. Set the label skep.backup`);
-  const { ref } = request;
   if (ref.kind === 'StartEmpty') return startEmpty(ref, service, entry, situation);
   if (ref.kind === 'Undo') return undo(ref, service, method.way, entry, situation);
   if (ref.kind === 'Restore') return restore(request, service, method.way, entry, situation);
@@ -253,7 +258,7 @@ function startRestore(
   if (!dataNode) return wait(`${target} is unreachable`);
   const sources = ('sources' in plan.swap && plan.swap.sources) || sourcesOf(service);
   // Checked again after staging, which may take hours.
-  const toStop = servicesToStop(service, sources, target, situation);
+  const toStop = servicesToStop(service, sources, target, situation, isReturn(plan.swap));
   if (!toStop.ok) return refuse(toStop.problem);
   const times = { startedAt: situation.now, since: situation.now };
   const state = { phase: 'stage', failures: 0, stopped: {}, data: 'old' } as const;

@@ -29,19 +29,21 @@ import { backupMethodOf } from './method.ts';
  * (`home`) and the pinned node afterwards (`next`). Fails with a message if one of them cannot run on `target` or would
  * leave other data behind, or if `service` has a separate volume for each task.
  * @param replaced the volumes and host directories whose contents are replaced
+ * @param fillsAll all of them get their data, and not only those that a backup of `service` has
  */
 export function servicesToStop(
   service: ServiceView,
   replaced: readonly string[],
   target: string,
   situation: LiveSituation,
+  fillsAll = false,
 ): Result<Readonly<Record<string, StoppedService>>, string> {
   const { swarm, record } = situation;
   const member = swarm.members.find(({ hostname, state }) => hostname === target && state !== 'down');
   if (!member || !acceptsTasks(member)) return fail(`${target} is down or drained, so it cannot run ${service.name}`);
   if (replaced.some((source) => source.includes('{{')))
     return fail(`${service.name} has a separate volume for each task, which skep cannot restore`);
-  const filledSources = filledSourcesOf(service, swarm.services);
+  const filledSources = fillsAll ? replaced : filledSourcesOf(service, swarm.services);
   const remoteSources = remoteSourcesOf(service, replaced);
   const affectedNodes = [target, ...locationsOf(service, swarm)];
   const stopped: Record<string, StoppedService> = {};

@@ -1,6 +1,6 @@
 import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
-import { isUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
+import { isReturn, isUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
@@ -85,11 +85,16 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   if (!service) return fail(operation, `${operation.service} was removed`, input);
   const currentSourceLists = [replacedSourcesOf(service, situation.swarm.services), sourcesOf(service)];
   const excluded = (operation.stage?.kind === 'stage' && operation.stage.exclude) || [];
-  if (!currentSourceLists.some((sources) => without(sources, excluded).join() === operation.sources.join()))
+  // A return has the volumes of all services that moved together.
+  const isOfMove = isReturn(operation.swap);
+  if (
+    !isOfMove &&
+    !currentSourceLists.some((sources) => without(sources, excluded).join() === operation.sources.join())
+  )
     return fail(operation, `the volumes of ${service.name} changed during the restore`, input);
   // skep 0.6 restored databases by renaming them in the running server, and its restores are undone the same way.
   if (!('sources' in operation.swap)) return { next: enter(operation, 'swap', input), work: operation.swap };
-  const toStop = servicesToStop(service, operation.sources, operation.node, situation);
+  const toStop = servicesToStop(service, operation.sources, operation.node, situation, isOfMove);
   if (!toStop.ok) return fail(operation, toStop.problem, input);
   const caveat = result && [result.caveat, describeSkippedErrors(result)].filter(Boolean).join(' ');
   return {
@@ -229,12 +234,13 @@ function afterSwap(
 /**
  * The backups that describe the data which is being swapped in, and against which later backups are compared. For a
  * restore, that is the restored snapshot. An upgrade retains those of the current data. An undo gets those that were
- * set aside with the replaced data, or undefined if there are none.
+ * set aside with the replaced data, or undefined if there are none, as for the files of a move.
  */
 function incomingBackupsOf(
   previous: ServiceBackupRecord,
-  { stage, from, upgrade }: RestoreOperation,
+  { stage, swap, from, upgrade }: RestoreOperation,
 ): Partial<Record<'good' | 'notRestored' | 'shrunk', RecordedSnapshot | undefined>> | undefined {
+  if (isReturn(swap)) return undefined;
   if (stage?.kind !== 'stage') return previous.aside;
   // An upgrade converts the current data. Confirming it does not accept a loss.
   if (upgrade?.dump) return { good: lastGoodOf(previous), notRestored: previous.notRestored, shrunk: previous.shrunk };

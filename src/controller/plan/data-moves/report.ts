@@ -1,14 +1,19 @@
-import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
+import { SKEP } from '../../../model/commands.ts';
+import { lastGoodOf } from '../../../model/data/backups.ts';
 import type { Move } from '../../../model/data/move.ts';
-import { clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
+import { replacedIdOf, replacedKeyOf } from '../../../model/data/replaced-data.ts';
+import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
+import { keptDiskAdvice } from '../../../model/instance.ts';
 import type { Wait } from '../../../model/plan.ts';
-import { isSameJson } from '../../../model/same-json.ts';
+import { isDestroyed, sinceDestroyed } from '../../../model/problems/lost-data-node.ts';
+import { recoverySteps, returnStep } from '../../../model/problems/recovery-steps.ts';
 import { raftOf } from '../../../model/swarm/quorum.ts';
 import { reachableNode } from '../backups/data-nodes.ts';
 import { currentCopies } from '../data/current-copies.ts';
+import { nodeNamed } from '../data/users.ts';
 import { type Verification, verificationsIn } from '../data/verification.ts';
-import { localDataHold, protectedDataOn } from '../drains/local-data.ts';
+import { localDataAdvice, protectedDataOn } from '../drains/local-data.ts';
 import { checkMove, isMoveInProgress } from '../moves/moves.ts';
 import type { Node } from '../nodes.ts';
 import { isEmpty, isLive, type LiveSituation, type PartialPlan, type Situation } from '../situation.ts';
@@ -58,12 +63,7 @@ function reportOf(
 ): Hold | Wait | null {
   const { nodes, record, swarm } = situation;
   const node = nodes.find(({ machine }) => machine.id === hold.machine);
-  if (hold.reason !== 'LocalDataHeld' || !node?.member) return hold;
-  // A node that returns with its disk is held for another reason.
-  const intent = (['replace', 'remove'] as const).find((one) =>
-    isSameJson(localDataHold(record.cluster, node, swarm, one), hold),
-  );
-  if (!intent) return hold;
+  if (!hold.purpose || !node?.member) return hold;
   const { hostname, state } = node.member;
   const obstacles = sources.get(node.machine.id);
   if (obstacles?.length === 0 && state !== 'down' && node.machine.state !== 'stopped') return null;
@@ -75,10 +75,11 @@ function reportOf(
     (hasFailed || hasOnlyMovedData(node, situation)) && verificationReport(verifications, node, hold.what, situation);
   if (report) return report;
   if (state !== 'ready' || node.machine.engine === null) return hold;
-  const advised = localDataHold(record.cluster, node, swarm, intent, 0, moveAdvice(node, held, situation)) ?? hold;
-  return obstacles
-    ? { ...advised, why: `${advised.why}; the rollout cannot move it: ${obstacles.join('; ')}` }
-    : advised;
+  return {
+    ...hold,
+    ...(obstacles && { why: `${hold.why}; the rollout cannot move it: ${obstacles.join('; ')}` }),
+    ...localDataAdvice(record.cluster, node, swarm, hold.purpose, moveAdvice(node, held, situation)),
+  };
 }
 
 const hasOnlyMovedData = ({ machine, member }: Node, situation: LiveSituation): boolean =>
@@ -105,37 +106,55 @@ export function verificationReport(
   if (!verification) return null;
   const { service, from, to, shortfall } = verification;
   const { cluster } = situation.record;
-  if (!shortfall) return dataWait(`the move of ${service} to ${to} is verified`);
+  if (!shortfall) return dataWait(`the verification of the move of ${service} has ended`);
   if (!shortfall.hasFailed)
     return dataWait(`${node.machine.id} stays until the move of ${service} is verified: ${shortfall.why}`);
-  const { lacksBackup } = shortfall;
-  const isReachable = reachableNode(to, situation) !== null;
-  // The label would also give up the data that has not moved yet.
-  const mayDiscard = node.member?.hostname === from && hasOnlyMovedData(node, situation);
+  const { aside } = verification.unverified;
+  const source = nodeNamed(from, situation)?.machine.id ?? from;
   return {
     reason: 'LocalDataHeld',
     what: action,
     machine: node.machine.id,
-    why: `the move of ${service} from ${from} to ${to} is not verified: ${shortfall.why}`,
+    why: `the move of ${service} from ${from}${to && ` to ${to}`} is not verified: ${shortfall.why}`,
     ...clearedBy(
-      !isReachable &&
-        commandStep(
-          `before a restore or an empty start, after which skep may remove ${from}, save its files as of the move, which can be newer than any backup: `,
-          SKEP.listReplaced(cluster),
-        ),
-      backupsAdvice(situation),
-      commandStep(
-        'find and fix the cause: ',
-        lacksBackup ? SKEP.listBackups(cluster, lacksBackup) : SKEP.explain(cluster, service),
-      ),
-      isReachable &&
-        checkMove(service, from, situation).ok &&
-        commandStep('or move the current data back: ', SKEP.move(cluster, service, from)),
-      isReachable && commandStep(`${from} also has the files as of the move: `, SKEP.listReplaced(cluster)),
-      mayDiscard &&
-        losingData(
-          commandStep('or delete those files permanently: ', REMEDIATION_COMMANDS.discardNodeData(cluster, from)),
-        ),
+      ...remediesOf(verification, situation),
+      aside
+        ? commandStep(
+            `or delete the files on ${from} permanently: `,
+            SKEP.removeReplaced(cluster, replacedIdOf(source, replacedKeyOf(aside))),
+          )
+        : commandStep(`to find the files on ${from}, run `, SKEP.listReplaced(cluster)),
     ),
   };
+}
+
+/** What an operator can do about a failed verification without deleting the files on the source. */
+function remediesOf(
+  { service, from, to, files, shortfall }: Verification,
+  situation: LiveSituation,
+): readonly Advice[] {
+  const { record, infrastructure } = situation;
+  const { cluster } = record;
+  if (files.isDiverged) return [returnStep('to give up the later writes,', cluster, service, files)];
+  if (reachableNode(to, situation) === null) {
+    const entry = record.backups?.services[service];
+    const backup = entry && lastGoodOf(entry);
+    const isGone = isDestroyed(to, infrastructure, record.spec);
+    const condition = isGone ? sinceDestroyed(to) : `if ${to} is permanently lost`;
+    return [
+      !isGone && (keptDiskAdvice(infrastructure.keptDisks, to) ?? `to lose no data, bring ${to} back`),
+      ...recoverySteps(condition, cluster, service, backup && { node: to, at: backup.at }, files),
+    ];
+  }
+  const { lacksBackup } = shortfall ?? {};
+  return [
+    backupsAdvice(situation),
+    commandStep(
+      'find and fix the cause: ',
+      lacksBackup ? SKEP.listBackups(cluster, lacksBackup) : SKEP.explain(cluster, service),
+    ),
+    checkMove(service, from, situation).ok &&
+      commandStep('or move the current data back: ', SKEP.move(cluster, service, from)),
+    returnStep('or', cluster, service, files),
+  ];
 }

@@ -35,6 +35,7 @@ import {
 /**
  * All recorded copies, including outdated ones, brought up to date with what the swarm shows now. Disposable sources
  * and those with a template in their name have none. The result depends on no events, which a crash could lose.
+ * `movesFrom` has their unverified moves.
  */
 export const currentCopies = oncePerSituation((situation): readonly VolumeCopy[] => {
   const live = liveServicesBySource(situation);
@@ -180,7 +181,7 @@ function unused({ backup, ...copy }: VolumeCopy, situation: LiveSituation): Volu
       ...(backup && situation.desired.spec.spec.backups && { backup }),
       releasedAt: copy.releasedAt ?? situation.now,
     };
-  const { source, disk, users, mark, database, image, device, isUnwritten, replacedBy, unverified } = copy;
+  const { source, disk, users, mark, database, image, device, isUnwritten, replacedBy } = copy;
   return {
     source,
     users,
@@ -190,6 +191,5 @@ function unused({ backup, ...copy }: VolumeCopy, situation: LiveSituation): Volu
     ...(database && device && { device }),
     ...(isUnwritten && { isUnwritten }),
     ...(replacedBy && { replacedBy }),
-    ...(unverified && { unverified }),
   };
 }

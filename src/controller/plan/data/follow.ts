@@ -8,7 +8,6 @@ import {
   pinnedNodeFromLabels,
 } from '../../../model/policy/pinned-node.ts';
 import { excludedNodesOf, withSurge } from '../../../model/policy/surge.ts';
-import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { pinOf } from '../backups/data-nodes.ts';
@@ -50,25 +49,14 @@ export function followDisks(
   );
 }
 
-/**
- * Marks the copy on the node that the last move has emptied, if that move included this source. The source of a
- * completed move also awaits its verification, unless nothing ran, or skep never deletes the provider's disks.
- */
+/** Marks the copy on the node that the last move has emptied, if that move included this source. */
 function withEmptied(source: string, copies: readonly VolumeCopy[], situation: LiveSituation): readonly VolumeCopy[] {
-  const { record, desired, now } = situation;
-  const move = record.backups?.move;
+  const move = situation.record.backups?.move;
   const node = move?.sources.includes(source) && nodeNamed(move.emptied, situation);
   if (!move || !node) return copies;
-  const previous = copies.find(({ disk }) => disk?.node === move.emptied);
-  const hasReplicas = [move.replicas, ...Object.values(move.others ?? {})].some((count) => count > 0);
-  const needsVerification =
-    move.emptied === move.from && hasReplicas && !usesExistingMachines(desired.spec.spec.provider);
-  const stop = move.stoppedAt !== undefined && { stoppedAt: move.stoppedAt };
-  // A canceled move back does not verify the move before it.
-  const unverified = needsVerification ? { at: now, since: now, tasks: '', ...stop } : previous?.unverified;
   return [
     ...copies.filter(({ disk }) => disk?.node !== move.emptied),
-    { source, disk: diskOf(node), users: [move.service], mark: 'emptied', ...(unverified && { unverified }) },
+    { source, disk: diskOf(node), users: [move.service], mark: 'emptied' },
   ];
 }
 
@@ -220,7 +208,7 @@ function afterLeaving(
 /** The copy to record for a node that has the source's data now: its recorded copy without any mark, or a new one. */
 function currentCopyOn(node: Node, source: string, copies: readonly VolumeCopy[]): VolumeCopy {
   const existing = copies.find(({ disk }) => disk?.node === diskOf(node).node);
-  const { mark: _, unverified: __, ...copy }: VolumeCopy = existing ?? { source, users: [] };
+  const { mark: _, ...copy }: VolumeCopy = existing ?? { source, users: [] };
   // Only a responding engine identifies its disk.
   return { ...copy, disk: node.machine.engine === null && existing?.disk ? existing.disk : diskOf(node) };
 }

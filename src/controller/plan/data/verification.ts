@@ -1,9 +1,11 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
-import { userOf } from '../../../model/data/data-users.ts';
-import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
+import { backsUp, userOf } from '../../../model/data/data-users.ts';
+import { type MoveSource, moveSourceOf } from '../../../model/data/move-source.ts';
+import type { VolumeCopy } from '../../../model/data/volumes.ts';
 import { sha256 } from '../../../model/hash.ts';
 import { formatUtcTime, fromIsoTime } from '../../../model/iso-time.ts';
-import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { isDestroyed } from '../../../model/problems/lost-data-node.ts';
+import { describeDivergence } from '../../../model/problems/recovery-steps.ts';
 import { type HttpCheck, isCheckDown, withoutCertificateFaults } from '../../../model/sites/http-check.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -14,11 +16,12 @@ import type { Node } from '../nodes.ts';
 import { underReplicatedServices } from '../rollout/pace.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
+import { areFilesGone, type FollowedMove, movesFrom } from './unverified-moves.ts';
 import { discardsData, nodeNamed } from './users.ts';
 
 /**
  * Verifies a move: its source keeps the files as of the stop, and may be removed only once the services have worked on
- * the destination, and have been backed up from there. Whatever skep cannot observe counts against the move.
+ * the delivered data, and have been backed up from there. Whatever skep cannot observe counts against the move.
  */
 
 /** A move that is still unverified after this many periods of `health.unhealthyAfter` needs an operator. */
@@ -39,27 +42,52 @@ interface Shortfall {
 export interface Verification {
   /** A service that mounts it. */
   readonly service: string;
-  /** The host names of the source, and of the node that has the data now. */
+  /** The host names of the source, and of the node that has the delivered data. `to` is empty if none has. */
   readonly from: string;
   readonly to: string;
-  readonly unverified: NonNullable<VolumeCopy['unverified']>;
+  readonly unverified: FollowedMove;
+  /** The files on the source. */
+  readonly files: MoveSource;
   /** When the current tasks will have run for long enough, in ms since the epoch. */
   readonly stableAt: number;
-  /** Null if the move is verified. */
+  /** Null if the source need not stay any longer. */
   readonly shortfall: Shortfall | null;
 }
 
-/** The copy with its verification brought up to date, or without it once the move is verified. */
+/**
+ * The copy with its unverified moves brought up to date. A move leaves them once it is verified, or has failed and the
+ * source no longer has its files. This is the only writer of `unverified` and `verified`.
+ */
 export function withVerification(copy: VolumeCopy, situation: LiveSituation): VolumeCopy {
-  const verification = verificationOf(copy, situation);
-  if (!verification) return copy;
-  const { unverified: _, ...verified } = copy;
-  return verification.shortfall ? { ...copy, unverified: verification.unverified } : verified;
+  const { unverified: _, verified: __, ...facts } = copy;
+  const moves = movesFrom(copy, situation);
+  const [latest, ...others] = moves.unverified;
+  const verification = latest && verificationOf(copy, latest, situation);
+  const hasEnded = verification
+    ? verification.shortfall === null
+    : latest && areFilesGone(latest, copy.disk?.node ?? '', situation);
+  const [unverified, ...earlier] = latest && !hasEnded ? [verification?.unverified ?? latest, ...others] : others;
+  const isOnlyOtherCopy =
+    hasEnded &&
+    !situation.swarm.services.some((service) => backsUp(userOf(service), copy.source)) &&
+    latest &&
+    !areFilesGone(latest, copy.disk?.node ?? '', situation);
+  const verified = isOnlyOtherCopy ? latest : moves.verified;
+  return {
+    ...facts,
+    ...(unverified && { unverified: { ...unverified, ...(earlier.length > 0 && { earlier }) } }),
+    ...(verified && { verified }),
+  };
 }
 
-/** The moved volumes that the record does not have as verified yet. */
+/** The moved volumes that the record does not have as verified yet, the latest move first. */
 export const verificationsIn = (situation: LiveSituation): readonly Verification[] =>
-  currentCopies(situation).flatMap((copy) => verificationOf(copy, situation) ?? []);
+  currentCopies(situation)
+    .flatMap((copy) => {
+      const [latest] = movesFrom(copy, situation).unverified;
+      return (latest && verificationOf(copy, latest, situation)) ?? [];
+    })
+    .sort((a, b) => b.files.until - a.files.until);
 
 /** The time until the next period of a verification ends, in ms, or null. That causes no event. */
 export function msUntilVerification(situation: LiveSituation): number | null {
@@ -69,17 +97,16 @@ export function msUntilVerification(situation: LiveSituation): number | null {
   return delays.length > 0 ? Math.min(...delays) : null;
 }
 
-/** Null if the copy needs no verification, or no service uses the data any longer. It then stays as it is. */
-function verificationOf(
-  { source, disk, unverified: recorded }: VolumeCopy,
-  situation: LiveSituation,
-): Verification | null {
-  if (!recorded || !disk) return null;
-  const { swarm, desired, now } = situation;
-  const user = swarm.services.find((service) => !isJob(service) && service.localData.includes(source));
-  const to = user && dataHostnameOf(source, user, situation);
-  if (!user || to === undefined) return null;
+/** Null if no service uses the data any longer. The move then stays unverified. */
+function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: LiveSituation): Verification | null {
+  const { swarm, record, infrastructure, desired, now } = situation;
+  const user = swarm.services.find((service) => !isJob(service) && service.localData.includes(copy.source));
+  const files = moveSourceOf({ ...copy, unverified: recorded }, record, swarm.services);
+  if (!user || !files) return null;
+  const { to } = recorded;
   const destination = nodeNamed(to, situation);
+  const isGone = isDestroyed(to, infrastructure, record.spec) && !destination?.machine.engine;
+  const loss = files.isDiverged ? describeDivergence(user.name, files) : isGone && `${to} no longer exists`;
   const group = servicesSharingVolumes(user, swarm).filter((service) => !isJob(service) && service.replicas !== 0);
   const lasting = lastingServicesOf(group);
   const tasks = taskDigestOf(lasting, destination, situation);
@@ -96,19 +123,15 @@ function verificationOf(
     destinationProblemOf(to, destination, situation) ??
     (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation, recorded.stoppedAt));
   const shortfalls: readonly Shortfall[] = [
+    ...(loss ? [{ why: loss, hasFailed: true }] : []),
     ...(why === null ? [] : [{ why, hasFailed: isOverdue }]),
     ...group.flatMap((service) => missingBackupOf(service, to, recorded.at, situation) ?? []),
   ];
-  const shortfall = shortfalls.find(({ hasFailed }) => hasFailed) ?? shortfalls[0] ?? null;
-  return { service: user.name, from: disk.node, to, unverified, stableAt, shortfall };
-}
-
-/** The node that has the volume's current data. The record has no copy on a node that discards its data. */
-function dataHostnameOf(source: string, user: ServiceView, situation: LiveSituation): string | undefined {
-  const current = copiesOfSources(currentCopies(situation), [source]).find(isCurrent);
-  if (current) return current.disk?.node;
-  const pinned = nodeNamed(pinnedNodeFromConstraints(user) ?? '', situation);
-  return pinned && discardsData(pinned) ? pinned.member?.hostname : undefined;
+  const failure = shortfalls.find(({ hasFailed }) => hasFailed);
+  // An operator has deleted the files, so the source has nothing left to protect.
+  const isGivenUp = failure && areFilesGone(recorded, files.node, situation);
+  const shortfall = isGivenUp ? null : (failure ?? shortfalls[0] ?? null);
+  return { service: user.name, from: files.node, to, unverified, files, stableAt, shortfall };
 }
 
 /** Whether all replicas have exited with 0, and Docker does not restart them. */

@@ -29,7 +29,6 @@ const DELETION = 'or delete the data permanently: ';
  * the node has no such data, an operator has discarded it, or its EC2 instance is already terminated.
  * @param recoveredAt when the swarm was last recovered. An older machine may have data even if the swarm does not list
  *   it
- * @param moves the steps that take the data to another node. A replacement then offers only one way to discard it
  */
 export function localDataHold(
   cluster: string,
@@ -37,7 +36,6 @@ export function localDataHold(
   swarm: Pick<SwarmView, 'services' | 'tasks'> | null,
   intent: 'remove' | 'replace',
   recoveredAt = 0,
-  moves: readonly Advice[] = [],
 ): Hold | null {
   // A terminated instance cannot return, and its disk is either kept or gone.
   if (isDiscarded(member?.labels) || machine.instance?.state === 'terminated') return null;
@@ -45,6 +43,31 @@ export function localDataHold(
   const hasServed = (member !== null && !isJoining(member)) || machine.createdAt < recoveredAt || machine.isFound;
   const isDataUnknown = machine.localData === null && !machine.dataForRemoval && hasServed;
   if (protectedData.length === 0 && !isDataUnknown) return null;
+  return {
+    reason: 'LocalDataHeld',
+    what: `${intent} ${machine.id}`,
+    machine: machine.id,
+    why:
+      protectedData.length > 0
+        ? `its disk has data that no other node has: ${describeProtectedData(protectedData)}`
+        : 'its engine is unreachable, so skep cannot tell what data is on it',
+    purpose: intent,
+    ...localDataAdvice(cluster, { machine, member }, swarm, intent),
+  };
+}
+
+/**
+ * The next steps of `localDataHold`.
+ * @param moves the steps that take the data to another node. A replacement then offers only one way to discard it
+ */
+export function localDataAdvice(
+  cluster: string,
+  { machine, member }: Pick<Node, 'machine' | 'member'>,
+  swarm: Pick<SwarmView, 'services' | 'tasks'> | null,
+  intent: 'remove' | 'replace',
+  moves: readonly Advice[] = [],
+): Pick<Hold, 'release' | 'nextSteps'> {
+  const protectedData = protectedDataOn(machine, member, swarm?.services ?? [], swarm);
   // The label on a service that now runs elsewhere would also take the protection from its live data.
   const services = [...new Set(protectedData.flatMap(({ service }) => service ?? []))].filter(
     (name) => !runsOnlyElsewhere(name, member, swarm),
@@ -58,23 +81,14 @@ export function localDataHold(
   const ofInstance = instanceRemedy(machine);
   const or = ofInstance ? 'or ' : '';
   const withoutMove = protectedData.length > 0 ? 'copy the data to another node' : 'the node responds again';
-  return {
-    reason: 'LocalDataHeld',
-    what: `${intent} ${machine.id}`,
-    machine: machine.id,
-    why:
-      protectedData.length > 0
-        ? `its disk has data that no other node has: ${describeProtectedData(protectedData)}`
-        : 'its engine is unreachable, so skep cannot tell what data is on it',
-    ...clearedBy(
-      ofInstance,
-      ...(moves.length > 0 ? prefixed(or, safestFirst(...moves)) : [or + withoutMove]),
-      intent === 'remove' && 'or restore the previous node count',
-      ...(discards.length > 0 ? discards : [`${DELETION}remove its machine manually`])
-        .slice(0, moves.length > 0 && intent === 'replace' ? 1 : undefined)
-        .map(losingData),
-    ),
-  };
+  return clearedBy(
+    ofInstance,
+    ...(moves.length > 0 ? prefixed(or, safestFirst(...moves)) : [or + withoutMove]),
+    intent === 'remove' && 'or restore the previous node count',
+    ...(discards.length > 0 ? discards : [`${DELETION}remove its machine manually`])
+      .slice(0, moves.length > 0 && intent === 'replace' ? 1 : undefined)
+      .map(losingData),
+  );
 }
 
 /**

@@ -2,7 +2,7 @@ import { isBind, isCurrent, normalizeSource, type VolumeCopy } from '../../../mo
 import { clearedBy } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { InfrastructureView, Machine } from '../../../model/observed.ts';
-import { restoreStep } from '../../../model/problems/lost-data-node.ts';
+import { restoreStep } from '../../../model/problems/recovery-steps.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { LocalDataItem } from '../../../model/swarm/local-data-item.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
@@ -62,8 +62,9 @@ export function withLostServerAdvice(
       const entry = record.backups?.services[service];
       return (entry?.notRestored ?? entry?.good)?.at ?? [];
     });
+  const { purpose: _, ...final } = hold;
   return {
-    ...hold,
+    ...final,
     ...clearedBy(
       `to lose no data, bring ${machine.id} back, admit it to the swarm's ports in your firewall, and move its services`,
       backedUpAt.length > 0 &&

@@ -98,7 +98,10 @@ function replacementHold(unhealthy: UnhealthyNode, checked: readonly CheckedNode
   // removal of its machine is held (removal.ts).
   if (pool.localData !== 'Protect' || pool.name === MANAGERS) return null;
   const hold = localDataHold(record.cluster, node, swarm, 'replace', record.recoveredAt);
-  return hold && { ...hold, ...clearedBy('the node recovers', ...prefixed('or ', hold.nextSteps)) };
+  if (!hold) return null;
+  // No rollout moves the data of an unhealthy node, so this advice is final.
+  const { purpose: _, ...final } = hold;
+  return { ...final, ...clearedBy('the node recovers', ...prefixed('or ', hold.nextSteps)) };
 }
 
 /** The unhealthy nodes and the action for each: start, replace, hold or wait (safety.md 4). */

@@ -1,3 +1,4 @@
+import { isMoveMark, parseReplacedVolume } from '../../../model/data/replaced-data.ts';
 import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
@@ -37,6 +38,29 @@ export function withoutEmptiedVolumes(
         : dataSource,
     );
     return { ...machine, localData: dataSources };
+  });
+  return { ...infrastructure, machines };
+}
+
+/**
+ * Returns the infrastructure with the volume of each unverified move listed on its source, while that has the move's
+ * files. The files are labelled as disposable, so only the empty volume holds the node, and anyone may have pruned it.
+ */
+export function withMoveSources(
+  infrastructure: InfrastructureView,
+  swarm: SwarmView | null,
+  copies: readonly VolumeCopy[],
+): InfrastructureView {
+  const unverified = copies.filter((copy) => copy.unverified);
+  if (unverified.length === 0) return infrastructure;
+  const machines = infrastructure.machines.map((machine) => {
+    const { localData } = machine;
+    if (!localData?.some(({ name }) => isMoveMark(parseReplacedVolume(name)?.mark ?? ''))) return machine;
+    const hostname = swarm?.members.find(({ id }) => id === machine.engine?.nodeId)?.hostname ?? machine.id;
+    const missing = unverified
+      .filter(({ source, disk }) => disk?.node === hostname && localData.every(({ name }) => name !== source))
+      .map(({ source }) => ({ kind: 'volume' as const, name: source }));
+    return missing.length > 0 ? { ...machine, localData: [...localData, ...missing] } : machine;
   });
   return { ...infrastructure, machines };
 }

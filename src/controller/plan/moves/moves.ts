@@ -124,7 +124,7 @@ function startMove(
     return { service, to, from: '', sources: [], replicas: 0, ...common, phase: 'over', why: movable.problem };
   const dataSources = nodes.find(({ member }) => member?.hostname === to)?.machine.localData;
   const isEmptied = (name: string): boolean =>
-    situation.copies.some(({ source, disk, unverified }) => source === name && disk?.node === to && unverified);
+    situation.copies.some(({ source, disk, mark }) => source === name && disk?.node === to && mark === 'emptied');
   const isFresh =
     dataSources?.every(
       ({ kind, name }) => kind === 'free' || isEmptied(name) || !movable.value.sources.includes(name),

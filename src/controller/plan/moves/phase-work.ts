@@ -42,7 +42,7 @@ export function workForPhase(move: Move, situation: LiveSituation): RecordedWork
 /** The work of a phase, and the node that does it. Null: the phase has none. */
 export function operationForPhase(move: Move): { readonly hostname: string; readonly act: RecordedWork['act'] } | null {
   const { phase, from, to, sources, rounds, copied, asked } = move;
-  const renameOperation = { kind: 'aside', sources, mark: volumeSuffix('moved', asked) } as const;
+  const renameOperation = { kind: 'aside', sources, mark: asideMarkOf(move) } as const;
   const { id: backup = '', bytes = 0 } = copied ?? {};
   const suffix = volumeSuffix('before', asked);
   const restore = { kind: 'restore', way: 'files', backup, bytes, sources, mark: suffix, isOfMove: true } as const;
@@ -67,6 +67,9 @@ export function operationForPhase(move: Move): { readonly hostname: string; read
       return null;
   }
 }
+
+/** The mark of the files that the move sets aside. */
+export const asideMarkOf = ({ asked }: Pick<Move, 'asked'>): string => volumeSuffix('moved', asked);
 
 /** The suffix for the name of a volume that a move sets aside, in UTC, for example `_moved_20261223_021005`. */
 const volumeSuffix = (label: string, timestamp: number): string =>

@@ -113,7 +113,9 @@ export function isRemovalHeld(
   const { machine, member } = node;
   if (member === null || isLeaving(node)) return machine.standby !== undefined;
   const moved = data
-    ? unpackCopies(data).filter(({ disk, unverified }) => unverified && disk?.node === member.hostname)
+    ? unpackCopies(data).filter(
+        ({ disk, mark, unverified }) => mark === 'emptied' && unverified && disk?.node === member.hostname,
+      )
     : [];
   const localData = machine.localData?.filter(({ name }) => !moved.some(({ source }) => source === name));
   const afterMoves = localData ? { ...machine, localData } : machine;

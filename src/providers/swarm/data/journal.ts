@@ -86,6 +86,12 @@ export async function volumesOfKind(engine: Engine, kind: string, signal: AbortS
   return listed.Volumes ?? [];
 }
 
+const replacedLabelSchema = z.object({ service: z.string(), mark: z.string(), source: z.string() });
+
+/** The restore or move that has left this volume of replaced data, and the source whose contents it has. */
+export const replacedLabelOf = ({ Labels }: Volume) =>
+  replacedLabelSchema.parse(JSON.parse(Labels?.[LABEL.restore] ?? 'null'));
+
 export async function listJournals(engine: Engine, signal: AbortSignal): Promise<readonly Journal[]> {
   return (await volumesOfKind(engine, VOLUME_KIND.journal, signal)).map(({ Name, Mountpoint, Labels }) => ({
     ...planSchema.parse(JSON.parse(Labels?.[LABEL.restore] ?? 'null')),
@@ -116,7 +122,7 @@ export function replacedDirectory(
 }
 
 /** The path that a volume of Docker's local driver has or will have, given the path of another one. */
-const localVolumePath = (otherPath: string, name: string): string =>
+export const localVolumePath = (otherPath: string, name: string): string =>
   otherPath.replace(/[^/]+\/_data$/, () => `${name}/_data`);
 
 /** The node's paths of the journals and their areas. */

@@ -6,13 +6,12 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { deleteRequested, deleteVolume } from './deletion.ts';
 import { readingJob, renamingJob } from './host-access.ts';
 import { asLines, type NodeContext } from './job.ts';
-import { type Journal, listJournals, VOLUME_KIND, type Volume } from './journal.ts';
+import { type Journal, listJournals, replacedLabelOf, VOLUME_KIND, type Volume } from './journal.ts';
 import { jsonLines, matching } from './result.ts';
 import { runScript } from './script-container.ts';
 
 /** Finds and removes what restores and moves have left on a node. */
 
-const replacedLabelSchema = z.object({ service: z.string(), mark: z.string(), source: z.string() });
 const stateSchema = z.object({ journal: z.string(), state: z.string() });
 const sizeSchema = z.object({ path: z.string(), kilobytes: z.number() });
 const folderSchema = z.object({
@@ -73,7 +72,7 @@ async function findReplaced(context: NodeContext, binds: readonly string[]): Pro
   const states = new Map(matching(messages, stateSchema).map(({ journal, state }) => [journal, state]));
   const sizes = new Map(matching(messages, sizeSchema).map(({ path, kilobytes }) => [path, kilobytes * 1024]));
   const labelled = replaced.map((volume) => ({
-    ...replacedLabelSchema.parse(JSON.parse(volume.Labels?.[LABEL.restore] ?? 'null')),
+    ...replacedLabelOf(volume),
     location: volume.Name,
     path: directoryOf(volume),
   }));

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { Swap } from '../../../model/data/data-work.ts';
+import { isMoveMark } from '../../../model/data/replaced-data.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { readingJob, renamingJob } from './host-access.ts';
 import { asLines, type ContainerMount, type JobContext, JobError, type ScriptJob } from './job.ts';
@@ -15,6 +16,7 @@ import {
   VOLUME_KIND,
 } from './journal.ts';
 import { jsonLines, matching } from './result.ts';
+import { createReturnJournal } from './return-journal.ts';
 import { runScript } from './script-container.ts';
 import { readDataMounts, volumeSpecOf } from './service-mounts.ts';
 import { expectSharedUnused } from './shared-storage.ts';
@@ -24,11 +26,13 @@ import { isBind } from './sources.ts';
  * Prepares programs/data/swap.sh, which exchanges a service's live data for staged data.
  *
  * A restore is identified by its service and its mark, and has a journal on the node with one area for each volume or
- * bind mount (journal.ts). An undo is a swap too: its staged data is what an earlier swap replaced.
+ * bind mount (journal.ts). An undo is a swap too: its staged data is what an earlier swap replaced, or what a move has set
+ * aside.
  */
 
 const NOT_STAGED = 'no staged data was found on the node. Run the restore again';
 const NOT_RESTORED = 'the data that the restore replaced is not on this node, so the restore cannot be undone';
+const NOT_MOVED = 'the files that the move set aside are no longer on this node';
 
 /** For the node's GNU cp: see programs/data/copy-files.sh. */
 const NODE_PROGRAMS: ContainerMount = {
@@ -51,6 +55,7 @@ interface SwapJournals {
 
 export async function swapJob(action: Swap, context: JobContext): Promise<ScriptJob> {
   const { own, undone, interrupted } = await findJournals(action, context);
+  const isReturn = isMoveMark(action.undoes ?? '');
   const swapped = own ? [...interrupted, own] : interrupted;
   const areas = swapped.flatMap((journal) => journal.areas);
   // skep 0.7 did not record which areas are shared.
@@ -67,7 +72,8 @@ export async function swapJob(action: Swap, context: JobContext): Promise<Script
   const job = await renamingJob(context, 'swap.sh', scope, {
     SKEP_AREAS: areaTable(swapped),
     SKEP_JOURNAL: own?.path ?? '',
-    SKEP_MISSING: action.undoes ? NOT_RESTORED : NOT_STAGED,
+    SKEP_MISSING: isReturn ? NOT_MOVED : action.undoes ? NOT_RESTORED : NOT_STAGED,
+    SKEP_IS_RETURN: isReturn ? '1' : '',
     SKEP_EARLIER: asLines(interrupted.map(({ path }) => path)),
     SKEP_UNDOES: undone?.path ?? '',
     SKEP_NODE_USR: NODE_PROGRAMS.Target,
@@ -87,7 +93,11 @@ async function findJournals(action: Swap, context: JobContext): Promise<SwapJour
   const journalMarked = (mark: string | undefined) =>
     all.find((journal) => journal.service === context.service && journal.mark === mark);
   const undone = journalMarked(action.undoes);
-  const own = journalMarked(action.mark) ?? (undone && (await createUndoJournal(undone, action.mark, context)));
+  const own =
+    journalMarked(action.mark) ??
+    (isMoveMark(action.undoes ?? '')
+      ? ((await startedReturn(action, all, context)) ?? (await createReturnJournal(action, context)))
+      : undone && (await createUndoJournal(undone, action.mark, context)));
   const sources = sourcesOf(action, own);
   const others = all.filter(
     (journal) => journal !== own && journal.areas.some(({ source }) => sources.includes(source)),
@@ -95,6 +105,19 @@ async function findJournals(action: Swap, context: JobContext): Promise<SwapJour
   const progress = await readProgress(others, context);
   const interrupted = others.filter((journal) => ['saving', 'placing', 'placed'].includes(progress(journal).state));
   return { own, undone, interrupted };
+}
+
+/** An earlier return to the same files that has already moved some of them. Repeating the request completes it. */
+async function startedReturn(
+  { undoes, sources }: Swap,
+  all: readonly Journal[],
+  context: JobContext,
+): Promise<Journal | undefined> {
+  const returns = all.filter(
+    (journal) => journal.undoes === undoes && journal.areas.some(({ source }) => sources.includes(source)),
+  );
+  const progress = await readProgress(returns, context);
+  return returns.find((journal) => ['saving', 'placing', 'placed', 'done'].includes(progress(journal).state));
 }
 
 function createUndoJournal(undone: Journal, mark: string, { engine, service, signal }: JobContext): Promise<Journal> {

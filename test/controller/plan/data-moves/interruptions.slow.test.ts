@@ -86,18 +86,6 @@ describe('a rollout with moveData', () => {
     expect([shop.moved(), shop.seen.machines.size]).toEqual([['shop_rows'], 3]);
   });
 
-  it("first points to the source's files if the destination is lost before the verification", async () => {
-    const shop = await aShop(DATABASE, 1);
-    shop.commit('second');
-    await shop.untilPhase('over');
-    shop.sim.acts.removeMachine(shop.sim.cluster, shop.machines().find((id) => !shop.first.includes(id)) as MachineId);
-    const [hold] = await shop.untilHeld();
-    expect([hold?.nextSteps?.[0], shop.machines()]).toMatchObject([
-      { command: 'skep replaced demo', text: expect.stringContaining('before a restore') },
-      shop.first,
-    ]);
-  });
-
   it('advises no copy of an emptied volume if the destination is lost after the verification', async () => {
     const shop = await aShop({ ...DATABASE, ...EDGE }, 1);
     shop.commit('second');

@@ -44,6 +44,7 @@ export async function aShop(services: object, workers = 0) {
     moves: new Map<number, Move>(),
     alerts: new Set<string>(),
   };
+  const notifications: string[] = [];
   let alerts: readonly TrackedAlert[] = [];
 
   async function until(isDone: () => unknown): Promise<void> {
@@ -54,7 +55,10 @@ export async function aShop(services: object, workers = 0) {
       for (const id of machines()) seen.machines.add(id);
       const [now, monotonic] = [sim.clock.now(), sim.clock.monotonic()];
       alerts = updateAlerts(alerts, [indexRowOf(sim.status())], monotonic);
-      for (const { reason } of alertChangesOf(alerts, { now, monotonic })?.firing ?? []) seen.alerts.add(reason);
+      for (const alert of alertChangesOf(alerts, { now, monotonic })?.firing ?? []) {
+        seen.alerts.add(alert.reason);
+        notifications.push(JSON.stringify(alert));
+      }
       const current = move();
       if (current) seen.moves.set(current.asked, current);
       if (isDone()) return;
@@ -77,7 +81,7 @@ export async function aShop(services: object, workers = 0) {
   commit('first');
   await until(() => isReady() && status().backups?.length && status().backups?.every(({ state }) => state === 'Good'));
   return {
-    ...{ sim, status, machines, seen, crashes, until, commit },
+    ...{ sim, status, machines, seen, notifications, crashes, until, commit },
     first: machines(),
     moved: () => [...seen.moves.values()].flatMap(({ sources, why }) => (why === undefined ? sources : [])),
     untilReady: () => until(isReady),

@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { asideMarkOf } from '../../../../src/controller/plan/moves/phase-work.ts';
 import type { ServiceBackupRecord } from '../../../../src/model/data/backups.ts';
+import type { RestoreOperation } from '../../../../src/model/data/operation.ts';
+import { replacedVolumeName } from '../../../../src/model/data/replaced-data.ts';
 import { packCopies, unpackCopies } from '../../../../src/model/data/volumes.ts';
 import { isoTime } from '../../../../src/model/iso-time.ts';
-import type { Observed } from '../../../../src/model/observed.ts';
+import type { Machine, Observed } from '../../../../src/model/observed.ts';
 import { pinToNode } from '../../../../src/model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../../src/model/stack.ts';
 import type { ServiceView, StackFacts } from '../../../../src/model/swarm/swarm-view.ts';
@@ -21,10 +24,13 @@ import {
   withSwarm,
 } from './move-world.ts';
 
+const ASIDE = { service: 'shop_db', mark: asideMarkOf({ asked: START }) };
+const FILES = { kind: 'free', name: replacedVolumeName(ASIDE, 0) } as const;
+
 /** The database has just moved from the first worker, which is outdated and surplus. */
 function afterMove(entry: Partial<ServiceBackupRecord> = {}, move = {}): Situation {
   const cluster = aSituation({ managers: 1, web: 2 }, { workers: { web: 1 }, spec: BACKUPS });
-  const world = withMachine(withDatabase(cluster, W2, {}, entry), W1, { localData: [VOLUME], hash: 'v1:old' });
+  const world = withMachine(withDatabase(cluster, W2, {}, entry), W1, { localData: [VOLUME, FILES], hash: 'v1:old' });
   const data = packCopies([{ source: 'rows', disk: { node: W2, nodeId: `n-${W2}` }, users: ['shop_db'] }]);
   return decide(withMove(withRecord(world, { data }), { phase: 'over', emptied: W1, ...move })).next;
 }
@@ -180,5 +186,72 @@ describe('the source of a move', () => {
   it('needs no verification for a service without replicas, nor does the destination of a canceled move', () => {
     expect(atMinute(0, afterMove({}, { replicas: 0 }))).toMatchObject(LEAVES);
     expect(atMinute(0, afterMove({}, { from: W2, to: W1, why: 'canceled' }))).toMatchObject(LEAVES);
+  });
+});
+
+describe('a failed verification', () => {
+  const RETURN = `skep restore demo shop_db --undo --to ${W1}`;
+  const commandsOf = ({ holds }: ReturnType<typeof atMinute>) => holds[0]?.nextSteps.map(({ command }) => command);
+
+  function withOperation(world: Situation, over: Partial<RestoreOperation> = {}): Situation {
+    const swap = { kind: 'swap', sources: ['rows'], mark: '_before' } as const;
+    const operation: RestoreOperation = {
+      ...{ kind: 'restore', phase: 'finish', service: 'shop_db', machine: W2 as never, node: W2, data: 'new' },
+      ...{ startedAt: START, since: START, from: START, mark: swap.mark, sources: swap.sources, swap },
+      ...{ failures: 0, stopped: {}, ...over },
+    };
+    return withRecord(world, { backups: { services: {}, ...world.record.backups, operation } });
+  }
+  const afterRestore = () => decide(withOperation(afterMove())).next;
+
+  it('S43: follows a restore on the destination at once, and no later backup or retry ends it', () => {
+    const intents = [{ id: 'again', kind: 'retry', by: 'ada', at: START, reason: null, until: null }] as const;
+    for (const plan of [atMinute(0, afterRestore()), atMinute(600, withRecord(afterRestore(), { intents }))]) {
+      expect(plan).toMatchObject({ ...STAYS, holds: [{ reason: 'LocalDataHeld', machine: W1 }] });
+      expect(commandsOf(plan)).toEqual([RETURN, expect.stringMatching(/^skep replaced demo \w{8} --remove$/)]);
+    }
+  });
+
+  it('does not follow a restore that changed nothing, or a major upgrade', () => {
+    const setup = { image: 'postgres:17' } as never;
+    for (const over of [{ data: 'old' }, { upgrade: { before: setup, after: setup } }] as const)
+      expect(atMinute(5, decide(withOperation(afterMove(), over)).next)).toMatchObject(LEAVES);
+  });
+
+  it('ends once the source is known not to have the files', () => {
+    const withListing = (localData: NonNullable<Machine['localData']> | null) =>
+      withMachine(afterRestore(), W1, { localData });
+    expect(atMinute(5, withListing([VOLUME]))).toMatchObject(LEAVES);
+    expect(atMinute(1, withListing([VOLUME]))).toMatchObject(STAYS);
+    expect(atMinute(5, withListing(null))).toMatchObject({ isVerified: false });
+    const caches = Array.from({ length: 199 }, (_, i) => ({ kind: 'free', name: `cache${i}` }) as const);
+    expect(atMinute(5, withListing([VOLUME, ...caches]))).toMatchObject(STAYS);
+  });
+
+  it('holds the source although its empty volume was pruned', () => {
+    expect(atMinute(5, withMachine(afterRestore(), W1, { localData: [FILES] }))).toMatchObject(STAYS);
+  });
+
+  describe('of a move that skep 0.12 recorded', () => {
+    /** Without the move itself, which a later one has replaced in the record. */
+    function asRecordedBefore(entry: Partial<ServiceBackupRecord>): Situation {
+      const world = afterMove();
+      const copies = unpackCopies(world.record.data ?? { disks: [], volumes: {} }).map((copy) => {
+        const { to: _, aside: __, ...unverified } = copy.unverified ?? { at: 0, since: 0, tasks: '' };
+        return copy.unverified ? { ...copy, unverified } : copy;
+      });
+      return withDatabase(withRecord(world, { data: packCopies(copies) }), W2, {}, entry);
+    }
+    const aside = { mark: '_before', from: START - MINUTE, at: START + MINUTE };
+
+    it.each([{ swappedAt: START + MINUTE }, { aside }])('follows the restore that %o shows', (entry) => {
+      const plan = atMinute(5, asRecordedBefore(entry));
+      expect([plan.isDrained, commandsOf(plan)]).toEqual([false, commandsOf(atMinute(5, afterRestore()))]);
+    });
+
+    it('does not occur otherwise', () => {
+      expect(atMinute(5, asRecordedBefore({}))).toMatchObject(LEAVES);
+      expect(atMinute(5, asRecordedBefore({ aside: { ...aside, at: START - 1 } }))).toMatchObject(LEAVES);
+    });
   });
 });

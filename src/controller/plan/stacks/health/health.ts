@@ -1,10 +1,12 @@
 import type { StackDeclaration } from '../../../../model/cluster-spec/stacks-schema.ts';
 import { SKEP } from '../../../../model/commands.ts';
+import { latestSourceOf, moveSourceOf } from '../../../../model/data/move-source.ts';
 import { type Advice, commandStep, type Diagnosis, diagnosed, safestFirst } from '../../../../model/diagnosis.ts';
 import { keptDiskAdvice } from '../../../../model/instance.ts';
 import { pinOf } from '../../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
-import { isDestroyed, restoreStep, sinceDestroyed, startEmptyStep } from '../../../../model/problems/lost-data-node.ts';
+import { isDestroyed, sinceDestroyed, startEmptyStep } from '../../../../model/problems/lost-data-node.ts';
+import { recoverySteps } from '../../../../model/problems/recovery-steps.ts';
 import { PULL_DENIED, REGISTRY_UNREACHABLE, TAG_MISSING } from '../../../../model/service/image-errors.ts';
 import { restingReplicasOf } from '../../../../model/service/recycling.ts';
 import { SHIPPED_IMAGE_HOST } from '../../../../model/shipped-images.ts';
@@ -139,7 +141,7 @@ export function firstJobProblem(jobs: readonly ServiceView[], stack: HealthConte
  */
 function describePinnedWait(
   { name, labels }: ServiceView,
-  { swarm: { members }, record, infrastructure }: LiveSituation,
+  { swarm: { members, services }, record, infrastructure, copies }: LiveSituation,
 ): Diagnosis | null {
   const pinnedNode = pinnedNodeFromLabels(labels);
   const namesakes = members.filter(({ hostname }) => hostname === pinnedNode);
@@ -158,8 +160,13 @@ function describePinnedWait(
   const withoutLoss = !isGone && (keptDisk ?? check);
   const ifGivenUp = keptDisk ? 'only if you give that disk up' : 'if that node is permanently lost';
   const ifLost = isGone ? sinceDestroyed(pinnedNode) : ifGivenUp;
-  if (entry?.good)
-    return diagnosed(waiting, withoutLoss, restoreStep(ifLost, record.cluster, pinnedNode, entry.good.at));
+  const source = latestSourceOf(
+    name,
+    copies.map((copy) => moveSourceOf(copy, record, services)),
+  );
+  const backup = entry?.good && { node: pinnedNode, at: entry.good.at };
+  const recovery = recoverySteps(ifLost, record.cluster, name, backup, source);
+  if (recovery.length > 0) return diagnosed(waiting, withoutLoss, ...recovery);
   return diagnosed(
     waiting,
     withoutLoss,

@@ -1,0 +1,38 @@
+import { fail, ok, type Result } from '../../../base/result.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import type { RestoreOperation } from '../../../model/data/operation.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { currentCopies } from '../data/current-copies.ts';
+import { movesFrom } from '../data/unverified-moves.ts';
+import { servicesSharingVolumes } from '../moves/may-move.ts';
+import type { LiveSituation } from '../situation.ts';
+
+/**
+ * Plans `skep restore --undo --to SOURCE`: a swap that brings back the files which an unverified move has set aside on
+ * its source. It covers all volumes of the services that share data, and needs no backup.
+ * @param mark identifies the data that the swap replaces
+ */
+export function planReturn(
+  service: ServiceView,
+  source: string,
+  mark: string,
+  situation: LiveSituation,
+): Result<Pick<RestoreOperation, 'from' | 'swap' | 'upgrade'>, string> {
+  const volumes = servicesSharingVolumes(service, situation.swarm).flatMap(({ localData }) => localData);
+  const copies = currentCopies(situation).filter((copy) => copy.disk?.node === source && volumes.includes(copy.source));
+  const [move] = copies.flatMap((copy) => movesFrom(copy, situation).unverified).sort((a, b) => b.at - a.at);
+  if (!move) return fail(`${source} is not the source of an unverified move of ${service.name}`);
+  if (!move.aside) return fail(`${source} does not list the files that the move of ${service.name} set aside`);
+  const setup = setupBefore(move.at, situation.record.backups?.services[service.name]);
+  return ok({
+    from: move.stoppedAt ?? move.at,
+    swap: { kind: 'swap', sources: copies.map((copy) => copy.source), mark, undoes: move.aside.mark },
+    ...(setup && service.database && { upgrade: { before: service.database, after: setup } }),
+  });
+}
+
+/** What the database ran before a major upgrade that came after this time, and has not been undone. */
+function setupBefore(time: number, { aside, upgraded }: Partial<ServiceBackupRecord> = {}) {
+  const { at = 0, setup } = aside ?? {};
+  return upgraded?.hasSucceeded && at > time && at <= upgraded.at ? setup : undefined;
+}

@@ -1,0 +1,152 @@
+import { isReturn } from '../../../model/data/operation.ts';
+import { isMoveMark, parseReplacedVolume, type ReplacedBy, timeOfMark } from '../../../model/data/replaced-data.ts';
+import { copiesOfSources, isCurrent, type UnverifiedMove, type VolumeCopy } from '../../../model/data/volumes.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
+import { MAX_LISTED_ITEMS } from '../../../model/swarm/local-data-item.ts';
+import { asideMarkOf } from '../moves/phase-work.ts';
+import type { LiveSituation } from '../situation.ts';
+import { currentCopies } from './current-copies.ts';
+import { isGoneFrom } from './follow.ts';
+import { discardsData, nodeNamed } from './users.ts';
+
+/**
+ * Follows the data that a move has delivered, because only that data can verify the move. The record names the node that
+ * has it (`to`), or none once the services have continued on other data. This state belongs to a volume on the move's
+ * source, and outlasts whatever else happens to that volume.
+ */
+
+/** A node's listing can be this old, so until then it may lack a volume that a move has just created. */
+const LISTING_LAG_MS = 120_000;
+
+export type FollowedMove = UnverifiedMove & { readonly to: string };
+
+export interface MovesFrom {
+  /** The latest comes first. There are several only if the node received other data, which then moved away too. */
+  readonly unverified: readonly FollowedMove[];
+  /** See `verified` of a copy. */
+  readonly verified?: FollowedMove | undefined;
+}
+
+/** The moves that took the copy's volume from its node, brought up to date. */
+export function movesFrom(copy: VolumeCopy, situation: LiveSituation): MovesFrom {
+  const { source, disk } = copy;
+  if (!disk) return { unverified: [] };
+  const recorded = copiesOfSources(situation.copies, [source]).find((other) => other.disk?.node === disk.node);
+  const { earlier = [], ...latest } = recorded?.unverified ?? {};
+  const follow = (move: UnverifiedMove | undefined): readonly FollowedMove[] =>
+    move ? followMove(withDelivery(move, copy, situation), source, disk.node, situation) : [];
+  const completed = completedMove(copy, situation);
+  const unverified = [completed, 'at' in latest ? latest : undefined, ...earlier].flatMap(follow);
+  const [verified] = follow(recorded?.verified).filter((move) => !areFilesGone(move, disk.node, situation));
+  if (!verified || (nodeNamed(verified.to, situation)?.member?.state ?? 'down') !== 'down')
+    return { unverified, verified };
+  // The source may have the only copy again.
+  const reopened = { ...verified, at: situation.now, since: situation.now, tasks: '' };
+  const stopOf = ({ stoppedAt = 0 }: FollowedMove): number => stoppedAt;
+  return { unverified: [reopened, ...unverified].sort((a, b) => stopOf(b) - stopOf(a)) };
+}
+
+/** The move that has just emptied the copy. It needs no verification if nothing ran, or skep never deletes the provider's disks. */
+function completedMove({ source, disk, mark }: VolumeCopy, situation: LiveSituation): UnverifiedMove | undefined {
+  const { record, desired, now } = situation;
+  const move = record.backups?.move;
+  if (!move?.sources.includes(source) || mark !== 'emptied') return undefined;
+  if (move.emptied !== move.from || move.from !== disk?.node) return undefined;
+  const hasReplicas = [move.replicas, ...Object.values(move.others ?? {})].some((count) => count > 0);
+  if (!hasReplicas || usesExistingMachines(desired.spec.spec.provider)) return undefined;
+  const { stoppedAt } = move;
+  return {
+    ...{ at: now, since: now, tasks: '', ...(stoppedAt !== undefined && { stoppedAt }) },
+    to: wasRestoredAfter(stoppedAt ?? now, source, situation) ? '' : move.to,
+    aside: { service: move.service, mark: asideMarkOf(move) },
+  };
+}
+
+/** Adds what skep 0.12 did not record: the destination, and the name of the files on the source. */
+function withDelivery(recorded: UnverifiedMove, copy: VolumeCopy, situation: LiveSituation): FollowedMove {
+  const { source, disk, users } = copy;
+  const { backups, rollout } = situation.record;
+  const last = backups?.move;
+  const move = last?.from === disk?.node && last?.sources.includes(source) && !last.why ? last : undefined;
+  const attempt = rollout?.moves?.findLast(
+    ({ from, volumes, why }) => from === disk?.node && volumes.includes(source) && why === undefined,
+  );
+  const aside =
+    recorded.aside ??
+    (move
+      ? { service: move.service, mark: asideMarkOf(move) }
+      : filesOn(disk?.node, situation).findLast(
+          // A canceled move back leaves a later mark.
+          ({ service, mark }) => service === users[0] && (timeOfMark(mark) ?? 0) <= recorded.at,
+        ));
+  const to =
+    recorded.to ??
+    (wasRestoredAfter(recorded.at, source, situation)
+      ? ''
+      : (move?.to ?? attempt?.to ?? dataNodesOf(source, situation)[0] ?? ''));
+  return { ...recorded, to, ...(aside && { aside }) };
+}
+
+/** Whether a restore has replaced the data of a service of the volume. A major upgrade only converts that data. */
+const wasRestoredAfter = (time: number, source: string, { record, swarm }: LiveSituation): boolean =>
+  swarm.services.some(({ name, localData }) => {
+    const { aside, swappedAt = 0 } = (localData.includes(source) && record.backups?.services[name]) || {};
+    return Math.max(swappedAt, aside?.at ?? 0) > time && !aside?.setup;
+  });
+
+/** The move with the present location of its data. Empty once the services are back on the source with all of it. */
+function followMove(
+  followed: FollowedMove,
+  source: string,
+  from: string,
+  situation: LiveSituation,
+): readonly FollowedMove[] {
+  const { operation, move } = situation.record.backups ?? {};
+  const restore = operation?.kind === 'restore' && operation.sources.includes(source) ? operation : undefined;
+  if (restore?.data === 'new' && restore.node === from && isReturn(restore.swap, followed.aside?.mark)) return [];
+  const isRestored = restore && restore.data !== 'old' && (!restore.upgrade || isReturn(restore.swap));
+  if (followed.to === '' || isRestored) return [{ ...followed, to: '' }];
+  const nodes = dataNodesOf(source, situation);
+  const hasMovedOn =
+    move?.isWhole && move.from === followed.to && move.sources.includes(source) && nodes.includes(move.to);
+  const to = hasMovedOn ? move.to : followed.to;
+  if (to === from) return [];
+  const isElsewhere = nodes.length > 0 && !nodes.includes(to);
+  return [{ ...followed, to: isElsewhere || hasLostVolume(to, source, situation) ? '' : to }];
+}
+
+/** The nodes that have the volume's current data. The record has no copy on a node that discards its data. */
+function dataNodesOf(source: string, situation: LiveSituation): readonly string[] {
+  const current = copiesOfSources(currentCopies(situation), [source]).filter(isCurrent);
+  if (current.length > 0) return current.flatMap(({ disk }) => disk?.node ?? []);
+  return situation.swarm.services.flatMap((service) => {
+    const pinned = service.localData.includes(source) && nodeNamed(pinnedNodeFromConstraints(service) ?? '', situation);
+    return (pinned && discardsData(pinned) && pinned.member?.hostname) || [];
+  });
+}
+
+/** Whether a service would start on an empty volume on this node. */
+function hasLostVolume(hostname: string, source: string, situation: LiveSituation): boolean {
+  const copy = copiesOfSources(currentCopies(situation), [source]).find(({ disk }) => disk?.node === hostname);
+  if (copy) return copy.mark === 'lost' && copy.isGivenUp === true;
+  const node = nodeNamed(hostname, situation);
+  return node !== undefined && !discardsData(node) && isGoneFrom(node, { source, users: [] });
+}
+
+/** What moves have set aside on the node, oldest first. */
+const filesOn = (hostname: string | undefined, situation: LiveSituation): readonly ReplacedBy[] =>
+  (nodeNamed(hostname, situation)?.machine.localData ?? [])
+    .flatMap(({ name }) => parseReplacedVolume(name) ?? [])
+    .filter(({ mark }) => isMoveMark(mark))
+    .sort((a, b) => (a.mark < b.mark ? -1 : 1));
+
+/** Whether the source is known not to have the move's files. A listing that is missing, recent or cut off proves nothing. */
+export function areFilesGone({ at, aside }: UnverifiedMove, from: string, situation: LiveSituation): boolean {
+  const { engine, localData } = nodeNamed(from, situation)?.machine ?? {};
+  if (!engine || !localData || localData.length >= MAX_LISTED_ITEMS || situation.now - at < LISTING_LAG_MS)
+    return false;
+  return !filesOn(from, situation).some(
+    ({ service, mark }) => !aside || (service === aside.service && mark === aside.mark),
+  );
+}

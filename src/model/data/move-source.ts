@@ -1,0 +1,51 @@
+import { usesExistingMachines } from '../provider-traits.ts';
+import type { ClusterRecord } from '../record.ts';
+import type { ServiceView } from '../swarm/swarm-view.ts';
+import type { VolumeCopy } from './volumes.ts';
+
+/** The files that the source of an unverified move has set aside, and to which their services can return. */
+export interface MoveSource {
+  /** The host name of the source. */
+  readonly node: string;
+  /** The files have all writes up to this time, in ms since the epoch. */
+  readonly until: number;
+  /** The services that mount the volume. */
+  readonly services: readonly string[];
+  /** The services have run on other data than the move delivered, so each copy has writes that the other lacks. */
+  readonly isDiverged: boolean;
+  /** If that data came from a backup: when the backup started, in ms since the epoch. */
+  readonly restoredFrom?: number | undefined;
+}
+
+/** Null unless the copy is on the source of an unverified move, or of one that is setting its files aside. */
+export function moveSourceOf(
+  { source, disk, unverified }: VolumeCopy,
+  { backups, spec }: Pick<ClusterRecord, 'backups' | 'spec'>,
+  services: readonly ServiceView[],
+): MoveSource | null {
+  const { move } = backups ?? {};
+  const isEnding =
+    move !== undefined &&
+    (move.phase === 'aside' || move.emptied === move.from) &&
+    move.from === disk?.node &&
+    move.sources.includes(source) &&
+    !usesExistingMachines(spec.spec.provider);
+  const until = isEnding ? (move.stoppedAt ?? move.since) : (unverified?.stoppedAt ?? unverified?.at);
+  if (!disk || until === undefined) return null;
+  const users = services.filter(({ localData }) => localData.includes(source));
+  const restore = users
+    .flatMap(({ name }) => backups?.services[name]?.aside ?? [])
+    .find(({ at = 0, setup }) => at > until && !setup);
+  const isDiverged = !isEnding && (unverified?.to === '' || users.some(({ displaced }) => displaced));
+  return {
+    node: disk.node,
+    until,
+    services: users.map(({ name }) => name),
+    isDiverged,
+    ...(isDiverged && restore && { restoredFrom: restore.from }),
+  };
+}
+
+/** The source with the latest writes of the service. There are several after consecutive moves. */
+export const latestSourceOf = (service: string, sources: readonly (MoveSource | null)[]): MoveSource | undefined =>
+  sources.flatMap((source) => (source?.services.includes(service) ? source : [])).sort((a, b) => b.until - a.until)[0];

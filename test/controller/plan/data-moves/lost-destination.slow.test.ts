@@ -1,0 +1,215 @@
+import { describe, expect, it } from 'vitest';
+import { SKEP } from '../../../../src/model/commands.ts';
+import type { MachineId } from '../../../../src/model/ids.ts';
+import { formatUtcTime } from '../../../../src/model/iso-time.ts';
+import { problemsOf } from '../../../../src/model/problems/collect.ts';
+import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
+import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
+import { runAdvice } from '../../../support/run-advice.ts';
+import { app, HOME, labelled, postgres } from '../data/data-cluster.ts';
+import { aShop, DATABASE, FILES } from './shop.ts';
+
+/** The destination of a move is lost after the switch, and an operator runs the commands that skep prints. */
+
+const UNSAVED = { db: postgres('rows', labelled({ ...HOME, 'skep.backup': 'none' })) };
+const SAVED_FILES = { files: app('other', labelled(FILES)) };
+
+/** A rollout has just moved `shop_rows`. */
+async function afterSwitch(services: object = DATABASE, workers = 1) {
+  const shop = await aShop(services, workers);
+  const { sim } = shop;
+  const world = () => sim.worlds.read(sim.cluster) ?? expect.fail('the cluster is gone');
+  const move = () => world().record?.backups?.move;
+  const writesOn = (node: string, volume = 'shop_rows') => {
+    const machine = world().machines.find(({ id }) => id === node);
+    return machine ? writesIn(world(), machine, sourceOn(machine, volume)) : {};
+  };
+  shop.commit('second');
+  await shop.until(() => move()?.phase === 'over' && move()?.sources.includes('shop_rows'));
+  const { from = '', to = '', stoppedAt = 0 } = move() ?? {};
+  const cli = await createCliBeside(sim, { answer: 'yes' });
+  const type = async (line: string) => expect(await cli.run(...line.split(' ').slice(1)), said(cli)).toBe(0);
+  async function wait(ms: number): Promise<void> {
+    const end = sim.clock.now() + ms;
+    await shop.until(() => sim.clock.now() >= end);
+  }
+  return {
+    ...{ ...shop, cli, type, wait, from, to, writesOn },
+    delivered: Object.fromEntries(Object.entries(writesOn(to)).filter(([volume]) => volume.includes(from))),
+    stop: formatUtcTime(stoppedAt),
+    back: SKEP.returnToSource('demo', 'shop_db', from),
+    destroy: () => sim.acts.removeMachine(sim.cluster, to as MachineId),
+    hold: () => shop.status().holds.find(({ machine }) => machine === from),
+    async untilDown() {
+      const problem = () =>
+        problemsOf(shop.status()).find(({ awaitsDataNode, subject }) => awaitsDataNode && subject?.name === 'shop_db');
+      await shop.until(problem);
+      return problem()?.nextSteps ?? [];
+    },
+  };
+}
+
+describe('a destination that is destroyed before its first backup', () => {
+  it.each([
+    ['a backup', DATABASE],
+    ['no backup method', { ...UNSAVED, ...SAVED_FILES }],
+  ])(
+    'is replaced by the files on the source, with every write up to the switch, for a service with %s',
+    async (_, services) => {
+      const shop = await afterSwitch(services);
+      await shop.destroy();
+      await shop.wait(1);
+      expect(shop.hold()?.why).toContain(`${shop.to} no longer exists`);
+      const steps = await shop.untilDown();
+      expect(steps[0]).toMatchObject({ command: shop.back, text: expect.stringContaining(shop.stop) });
+      await shop.until(() => shop.notifications.some((text) => text.includes('shop_db')));
+      expect(shop.notifications.find((text) => text.includes('shop_db'))).toContain(shop.stop);
+
+      await runAdvice(steps, shop.back, shop.type);
+      expect(Object.keys(shop.delivered)).toHaveLength(1);
+      expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+      if (services !== DATABASE) return;
+      const [hold] = await shop.untilHeld();
+      expect(hold?.reason).toBe('ReplacementHeld');
+      await runAdvice(hold?.nextSteps ?? [], SKEP.retry('demo', 'rollout'), shop.type);
+      await shop.untilReady();
+      expect(shop.machines().map((node) => shop.writesOn(node))).toContainEqual(
+        expect.objectContaining(shop.delivered),
+      );
+    },
+  );
+
+  it('keeps the source after a restore onto it and skep retry --rollout, until its files are deleted', async () => {
+    const shop = await afterSwitch();
+    await shop.destroy();
+    const steps = await shop.untilDown();
+    expect(steps[1]?.text).toContain('the older backup');
+    await runAdvice(steps, SKEP.restoreLostNode('demo', shop.to), shop.type);
+    expect(said(shop.cli).replace(/\s+/g, ' ')).toContain(`up to ${shop.stop}, so they are newer than this backup`);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.wait(30 * 60_000);
+    const { why, nextSteps = [] } = shop.hold() ?? {};
+    expect(why).toMatch(/has the writes of shop_db up to .* restored data of .* either choice loses writes/);
+    expect(nextSteps).toMatchObject([{ command: shop.back, losesData: true }, { losesData: true }]);
+
+    await runAdvice(nextSteps, SKEP.removeReplaced('demo', nextSteps[1]?.command?.split(' ')[3] ?? ''), shop.type);
+    await shop.untilReady();
+    expect(shop.machines()).not.toContain(shop.from);
+  });
+
+  it('can still be replaced by those files after a restore, which skep restore --undo then brings back', async () => {
+    const shop = await afterSwitch();
+    await shop.destroy();
+    await shop.untilDown();
+    await shop.type(SKEP.restoreLostNode('demo', shop.to));
+    const restored = Object.keys(shop.writesOn(shop.from));
+    await runAdvice(shop.hold()?.nextSteps ?? [], shop.back, shop.type);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+    expect(shop.status().volumes?.filter(({ moveSource }) => moveSource)).toEqual([]);
+    await shop.type(SKEP.undoRestore('demo', 'shop_db'));
+    expect(Object.keys(shop.writesOn(shop.from))).toEqual(expect.arrayContaining(restored));
+  });
+
+  it('keeps the source after a restore onto it and a move of the restored data', async () => {
+    const shop = await afterSwitch();
+    await shop.destroy();
+    await shop.untilDown();
+    await shop.type(SKEP.restoreLostNode('demo', shop.to));
+    const removal = shop.hold()?.nextSteps?.at(-1);
+    shop.commit('second', {}, { workers: [{ name: 'web', count: 2 }] });
+    const other = () =>
+      shop.status().nodes.find(({ name, role, state }) => name !== shop.from && role === 'worker' && state === 'ready');
+    await shop.until(other);
+    await shop.type(SKEP.move('demo', 'shop_db', other()?.name ?? ''));
+    await shop.wait(20 * 60_000);
+    expect(shop.hold()?.nextSteps?.at(-1)).toEqual(removal);
+  });
+
+  it('keeps the source after an empty start on another node', async () => {
+    const shop = await afterSwitch({ ...UNSAVED, ...SAVED_FILES });
+    await shop.destroy();
+    await shop.untilDown();
+    const placement = { constraints: [`node.hostname==${shop.from}`] };
+    const db = postgres('rows', labelled({ 'skep.backup': 'none' }, { placement }));
+    shop.commit('second', {}, {}, { db, ...SAVED_FILES });
+    await shop.until(() => shop.status().stacks?.[0]?.change);
+    await shop.type(SKEP.confirm('demo', shop.status().stacks?.[0]?.change));
+    await shop.wait(20 * 60_000);
+    expect(shop.status().volumes).toContainEqual(
+      expect.objectContaining({
+        name: 'shop_rows',
+        node: shop.from,
+        moveSource: expect.objectContaining({ isDiverged: true }),
+      }),
+    );
+  });
+
+  it('returns all volumes and services of the move, whichever of them is named', async () => {
+    const web = {
+      ...app('uploads', labelled(FILES)),
+      volumes: [...app('uploads').volumes, { type: 'volume', source: 'rows', target: '/rows', read_only: true }],
+    };
+    const shop = await afterSwitch({ db: postgres('rows', labelled(HOME)), web });
+    const uploads = Object.keys(shop.writesOn(shop.to, 'shop_uploads')).filter((volume) => volume.includes(shop.from));
+    await shop.destroy();
+    await shop.untilDown();
+    await shop.type(shop.back);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+    expect([uploads.length, shop.writesOn(shop.from, 'shop_uploads')]).toMatchObject([
+      1,
+      { [uploads[0] ?? '']: expect.any(Number) },
+    ]);
+    await shop.until(() => shop.status().stacks?.[0]?.state === 'Healthy');
+  });
+});
+
+describe('a destination that is lost later', () => {
+  it('is first replaced by its backup, which is newer than the files on the source', async () => {
+    const shop = await afterSwitch();
+    await shop.wait(60_000);
+    await shop.destroy();
+    const commands = [SKEP.restoreLostNode('demo', shop.to), shop.back];
+    expect((await shop.untilDown()).map(({ command }) => command)).toEqual(commands);
+    expect(
+      shop
+        .hold()
+        ?.nextSteps?.map(({ command }) => command)
+        .slice(0, 2),
+    ).toEqual(commands);
+  });
+
+  it('is replaced by the files on the source although the move was verified, if there is no backup', async () => {
+    // The published port makes the source wait for a confirmation.
+    const edge = { image: 'edge:1', ports: [{ target: 80, published: 80 }] };
+    const shop = await afterSwitch({ ...UNSAVED, ...SAVED_FILES, edge });
+    expect(await shop.untilHeld()).toMatchObject([{ change: expect.any(String) }]);
+    await shop.destroy();
+    await shop.untilDown();
+    await runAdvice(await shop.untilDown(), shop.back, shop.type);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+  });
+});
+
+describe('a destination that is only partitioned', () => {
+  it('holds nothing, has the same advice, and verifies the move after its return', async () => {
+    const shop = await afterSwitch();
+    await shop.sim.acts.cutOff(shop.sim.cluster, shop.to as MachineId);
+    expect((await shop.untilDown()).map(({ command }) => command)).toContain(shop.back);
+    expect(shop.hold()).toBeUndefined();
+    await shop.sim.acts.heal(shop.sim.cluster, shop.to as MachineId);
+    await shop.untilReady();
+    expect(shop.machines()).not.toContain(shop.from);
+  });
+});
+
+describe('skep restore --undo --to', () => {
+  it('keeps the data of a destination that works, and refuses any other node than the source', async () => {
+    const shop = await afterSwitch();
+    expect(await shop.cli.run('restore', 'demo', 'shop_db', '--undo', '--to', shop.to)).toBe(2);
+    expect(said(shop.cli)).toContain(`(allowed: ${shop.from})`);
+    await shop.type(shop.back);
+    await shop.wait(20 * 60_000);
+    expect(Object.keys(shop.writesOn(shop.to))).toContainEqual(expect.stringContaining(shop.to));
+    expect(shop.status().volumes).toContainEqual(expect.objectContaining({ node: shop.from, state: 'Bound' }));
+  });
+});
