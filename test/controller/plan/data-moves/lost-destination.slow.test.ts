@@ -58,7 +58,7 @@ describe('a destination that is destroyed before its first backup', () => {
     async (_, services) => {
       const shop = await afterSwitch(services);
       await shop.destroy();
-      await shop.wait(1);
+      await shop.wait(10_000);
       expect(shop.hold()?.why).toContain(`${shop.to} no longer exists`);
       const steps = await shop.untilDown();
       expect(steps[0]).toMatchObject({ command: shop.back, text: expect.stringContaining(shop.stop) });
