@@ -122,7 +122,7 @@ describe('skep restore with a service', () => {
     [['shop_db', '--at', '2025-01-01T00:00Z'], 'the oldest backup of shop_db is from 2026-01-02'],
     [['shop_bd'], '(allowed: shop_db)'],
     [['shop_db', '--undo'], 'no completed restore to undo'],
-    [['shop_db', '--undo', '--to', 'w1'], 'cannot be used with'],
+    [['shop_db', '--undo', '--to', 'w1'], 'is not the source of an unverified move of shop_db (allowed: none)'],
     [['shop_db', '--empty'], 'is not waiting for a restore'],
     [['shop_db', '--to', 'w9'], 'node w9 does not exist (allowed: w1, w2)'],
     [['shop_db', '--to', 'lost'], 'lost is not up'],
