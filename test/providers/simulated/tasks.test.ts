@@ -71,6 +71,20 @@ describe('tasks in a simulated swarm', () => {
     expect(await running(world)).toHaveLength(1);
   });
 
+  it('are omitted while they stop after a scale to 0, and do not delay their successors', async () => {
+    const service = { name: 'web', stopMs: 60_000 };
+    const world = await aSwarmWith(1, service);
+    const scale = async (replicas: number) => {
+      must(await world.acts.deployService(world.cluster, { ...service, replicas }));
+      await world.clock.step(3_000);
+    };
+    await scale(0);
+    expect((await world.look()).tasks).toEqual([]);
+    await scale(1);
+    const tasks = world.worlds.read(world.cluster)?.swarms[0]?.tasks;
+    expect(tasks?.map(({ state }) => state)).toEqual(['running', 'running']);
+  });
+
   it('keep running on a partitioned node, and are shut down when it returns', async () => {
     const world = await aSwarmWith(3);
     must(await world.acts.cutOff(world.cluster, id('m3')));
