@@ -1,6 +1,7 @@
 // run-tests: runs the unit tests, or runs rows of tests.tsv.
 //
 // Usage: node test/env/run-tests.mjs [ARGS]                  the unit tests. ARGS go to vitest
+//        node test/env/run-tests.mjs --pull-request          the linters and the rows that a pull request runs, as far as this machine can
 //        node test/env/run-tests.mjs --all                   the linters and the tier ci, as far as this machine can run it
 //        node test/env/run-tests.mjs --promises              the linters and the tier promises, with no skips
 //        node test/env/run-tests.mjs --suite NAME [ARGS]     a suite, or one test such as long/moves. ARGS go to vitest or the fault search
@@ -28,12 +29,22 @@ const TSC = 'node_modules/typescript-7/bin/tsc';
 /** A row that has not been measured is taken to be an average long test. */
 const UNMEASURED = { seconds: 300, cpuSeconds: 180 };
 
-const FLAGS = ['--all', '--promises', '--suite', '--resume', '--measure'];
-const [isAll, isPromises, isSuite, isResumed, isMeasured] = FLAGS.map((flag) => process.argv.includes(flag));
+/** As in .github/workflows/check.yml. */
+const PULL_REQUEST = ['unit', 'heavy', 'real/life'];
+
+const FLAGS = ['--all', '--promises', '--suite', '--resume', '--measure', '--pull-request'];
+const [isAll, isPromises, isSuite, isResumed, isMeasured, isPullRequest] = FLAGS.map((flag) =>
+  process.argv.includes(flag),
+);
 const args = process.argv.slice(2).filter((arg) => !FLAGS.includes(arg));
 const isRequired = isPromises || isSuite || process.env.SKEP_TEST_REQUIRE_ALL === '1';
 
 if (isSuite) await runRows(rowsOfSuite(args[0]), args.slice(1));
+else if (isPullRequest)
+  await runRows(
+    rowsOfTier(readTable(), 'ci').filter(({ test }) => PULL_REQUEST.includes(test)),
+    [],
+  );
 else if (isAll || isRequired || isMeasured || isResumed)
   await runRows(rowsOfTier(readTable(), isPromises ? 'promises' : 'ci'), []);
 else {
