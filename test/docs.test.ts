@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { EVENTS } from '../src/base/events.ts';
 import type { CliContext } from '../src/cli/context.ts';
 import { runCli } from '../src/cli/run-cli.ts';
+import { parseFile } from '../src/model/cluster-spec/parse.ts';
 import { HOLD_REASONS, holdPage } from '../src/model/hold.ts';
 import { DATA_HOLD, MAJOR_UPGRADE_HOLD } from '../src/model/plan.ts';
 import { PHASES, statusFileSchema } from '../src/model/status/status.ts';
@@ -101,6 +102,11 @@ it('the docs have every page and heading that skep, its templates and released a
   };
   expect(new Set(named).size).toBeGreaterThan(20);
   expect([...new Set([...named, ...RELEASED])].filter(isMissing)).toEqual([]);
+});
+
+it("the README's ClusterSpec is complete and valid", () => {
+  const [, text = ''] = /```yaml\n(.*?)```/s.exec(textOf('README.md')) ?? [];
+  expect(parseFile('README.md', text)).toMatchObject({ errors: [], documents: [{ name: 'prod', errors: [] }] });
 });
 
 it('docs/README.md links to every page', () => {
