@@ -311,6 +311,17 @@ describe('skep init --replace', () => {
     expect(await site.type(REPLACE, 's1', 'yes')).toBe(0);
   });
 
+  it('advises no restore of data that is in use on a new server of the same name', async () => {
+    const site = await afterLoss();
+    site.serverAt('s4').hostname = 's1';
+    await site.type(REPLACE, 'yes');
+    site.world.status = {
+      volumes: [{ name: 'pg', node: 's1', users: ['shop_db'], contents: 'files', lastBackupAt: null, state: 'Bound' }],
+      backups: [aBackup('shop_db', { node: 's1' })],
+    };
+    expect([await site.type(REPLACE), site.output()]).toEqual([0, expect.not.stringContaining('✗')]);
+  });
+
   it("gives the lost server's name to a server at another address", async () => {
     const site = await afterLoss();
     site.serverAt('s4').hostname = 's1';

@@ -15,6 +15,7 @@ import {
   dataHoldOf,
   evaluateReplacement,
   pendingRestoresOf,
+  strandedOn,
   volumesOn,
 } from '../../operations/init/replacement-progress.ts';
 import type { InitRun } from '../../operations/init/steps.ts';
@@ -98,7 +99,7 @@ interface Target {
 /** Empty if no service lacks its data. Ends with the command that restores it, if there is one. */
 function describeOutage(cluster: string, lost: string, status: ClusterStatus, isFinished: boolean): readonly string[] {
   const restores = pendingRestoresOf(cluster, lost, status);
-  const stranded = volumesOn(lost, status).unrestored.flatMap(({ users }) => users);
+  const stranded = strandedOn(lost, status);
   const others = [...new Set(stranded)].filter((name) => restores.every(({ services }) => !services.includes(name)));
   return [
     ...(others.length > 0

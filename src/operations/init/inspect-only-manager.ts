@@ -125,7 +125,7 @@ async function describeRunning(only: OnlyManager, failure: UnreachableServer | n
       });
   if (controller === null)
     return refusal([
-      `${responds}, but it has no controller. If it was reinstalled, run ${SKEP.replaceServer(entry.ssh, name, cluster.name)}. Otherwise run ${SKEP.install(cluster.name)}`,
+      `${responds}, but it has no controller. If a colleague has moved the cluster, pull the spec. If it was reinstalled, run ${SKEP.replaceServer(entry.ssh, name, cluster.name)}. Otherwise run ${SKEP.install(cluster.name)}`,
     ]);
   return refusal([
     failure ? `${responds}, but the login fails: ${failure.detail}` : `${responds}.`,

@@ -41,12 +41,18 @@ export function volumesOn(lost: string, { volumes = [] }: ClusterStatus) {
   return { superseded, unrestored: own.filter((volume) => !superseded.includes(volume)) };
 }
 
+/** The services that cannot use their data on the lost server. A volume in use under its name is on a new server of that name. */
+export const strandedOn = (lost: string, status: ClusterStatus): readonly string[] =>
+  volumesOn(lost, status).unrestored.flatMap(({ state, users }) =>
+    state === 'Bound' || state === 'Moving' ? [] : users,
+  );
+
 /** The restores that the loss has made necessary. `hasDestination`: a node can take some of the data now. */
 export function pendingRestoresOf(cluster: string, lost: string, status: ClusterStatus) {
   const { backups = [] } = status;
   // A waiting service reports the node of its backup, which it may have left since.
   const awaiting = backups.filter(({ state }) => state === 'AwaitingRestore');
-  const stranded = volumesOn(lost, status).unrestored.flatMap(({ users }) => users);
+  const stranded = strandedOn(lost, status);
   const onLost = backups.filter(
     (backup) =>
       backup.snapshot && backup.node === lost && stranded.includes(backup.service) && !awaiting.includes(backup),
