@@ -6,6 +6,7 @@ import type { Declared } from '../model/declared.ts';
 import type { ClusterName, ProviderKind } from '../model/ids.ts';
 import type { Succession } from '../model/installed/succession.ts';
 import type { ClusterRecord, ManagingController } from '../model/record.ts';
+import type { Route } from '../model/sites/route.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import type { Provider } from '../providers/provider.ts';
 import type { BackupListings } from './backup-listings.ts';
@@ -13,7 +14,7 @@ import type { BackupStores } from './backup-stores.ts';
 import type { DeletionLedger } from './deletion-ledger.ts';
 import type { Priority } from './loop/work-queue.ts';
 import type { HttpChecks } from './sites/http-checks.ts';
-import type { probeUrl } from './sites/probe.ts';
+import type { Probe, probeUrl } from './sites/probe.ts';
 import type { Routes } from './sites/routes.ts';
 import type { StackDeployer } from './stacks/stacks.ts';
 import type { PendingIntent } from './store/inbox.ts';
@@ -36,6 +37,8 @@ export interface ReconcileDeps {
   readonly routes?: Routes;
   /** Answers the HTTP checks in place of the network. */
   readonly simulatedProbe?: typeof probeUrl;
+  /** Stands in for the proxy of a simulated cluster. Null if the route has no check, as without a DNS record. */
+  readonly simulatedRouteProbe?: (cluster: ClusterName, route: Route) => Probe | null;
   /** If omitted, no service is backed up. */
   readonly stores?: BackupStores;
   readonly listings?: BackupListings;

@@ -32,6 +32,12 @@ const serviceChangeSchema = z.object({
   isNew: flag,
   /** Omitted unless the image of an existing service changes. */
   image: optional(z.object({ from: z.string(), to: z.string() })),
+  /** True: the service has the image of the last release. Omitted by skep 0.12. */
+  keepsImage: flag,
+  /** Set if the deployment lowers a long-running service to no replicas, or gives such a service replicas again. */
+  scaling: optional(z.enum(['stop', 'start'])),
+  /** HTTP check → when it got a server error before the service's update. Dropped if it passes before the deployment fails. */
+  earlierErrors: optional(z.record(z.string(), z.number())),
   /** In edition 2: the hash of the version that the service's tasks had before this deployment submitted it, if known. */
   serving: optional(z.string()),
   /** What a withdrawal needs to know about that version. Omitted by skep 0.9. */

@@ -45,6 +45,8 @@ const releaseSchema = z.object({
   verified: z.record(z.string(), verifiedServiceSchema),
   /** The services that ran to completion, whether or not they are declared as jobs. */
   jobs: z.array(z.string()),
+  /** Its long-running services with `replicas: 0`. */
+  stopped: optional(z.array(z.string())),
   /** Service → its image. Only for services that have changed since. */
   images: optional(z.record(z.string(), z.string())),
   /** The jobs that have run since, without declaring their changes backward compatible. */

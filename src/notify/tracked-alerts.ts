@@ -102,7 +102,7 @@ function isUnknown(alert: TrackedAlert, row: Row | undefined): boolean {
     other.subject?.kind === subject.kind &&
     (lacksCertificate(other.reason)
       ? subject.name.startsWith(routeUrlOf({ host: other.subject.name }))
-      : (other.reason === 'NodeDown' || other.reason === 'ServiceDown') && other.subject.name === subject.name);
+      : ['NodeDown', 'ServiceDown', 'SiteStopped'].includes(other.reason) && other.subject.name === subject.name);
   return row.staleSince !== undefined || problemsOfRow(row).some((other) => isDown(other) || delays(other, alert));
 }
 

@@ -20,12 +20,13 @@ export function shownSitesOf(status: ClusterStatus): readonly ShownSite[] {
     route.state === 'Configured' ? [] : { ...route, url: routeUrlOf(route) },
   );
   if (httpChecks.length + unchecked.length === 0) return [];
-  const problems = problemsOf(status).filter(({ source }) => source === 'site');
+  const problems = problemsOf(status).filter(({ source, reason }) => source === 'site' || reason === 'SiteStopped');
   return [...httpChecks, ...unchecked].map((check) => {
     const problem = problems.find(({ subject }) => check.url === subject?.name || hasHost(check, subject?.name));
     const calm = check.state === 'Passing' ? ({ sign: '✓', tone: 'good' } as const) : SEVERITY_STYLE.progress;
     const { sign, tone } = problem ? SEVERITY_STYLE[problem.severity] : calm;
-    return { ...check, because: problem?.cause ?? check.because, sign, tone };
+    const state = problem?.reason === 'SiteStopped' ? 'Stopped' : check.state;
+    return { ...check, state, because: problem?.cause ?? check.because, sign, tone };
   });
 }
 

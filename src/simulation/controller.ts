@@ -24,7 +24,7 @@ import { isDestructive } from './invariants/observations.ts';
 import type { SimulatedProcess } from './process.ts';
 import { count, PATHS, type PlannerFunction, type Simulation } from './simulation.ts';
 import { generatedComposeRenderer } from './stacks/compose.ts';
-import { clusterOfSite, siteStatusIn } from './stacks/site.ts';
+import { clusterOfSite, routeStatusIn, siteStatusIn } from './stacks/site.ts';
 import type { ReconcileEntry, TraceEntry } from './trace.ts';
 import { type ActiveReconcile, type ActiveReconciles, tracedProvider } from './traced-provider.ts';
 
@@ -65,6 +65,12 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
       const status = siteStatusIn(sim.worlds.read(clusterOfSite(url) as ClusterName), url);
       if (status === null) throw new Error('no task answers');
       return { status };
+    },
+    simulatedRouteProbe(cluster, route) {
+      const statusNow = () => routeStatusIn(sim.worlds.read(cluster), route);
+      // Nothing in `skep simulate` serves the hosts of a real spec.
+      const isServed = route.host.endsWith(`${cluster}.test`) && statusNow() !== null;
+      return isServed ? async () => ({ status: statusNow() ?? 502 }) : null;
     },
     stacks,
     stores,

@@ -3,6 +3,7 @@ import type { LiveStack } from '../../compose/failed-releases.ts';
 import type { StackFile } from '../../compose/stack-file.ts';
 import { isJob } from '../../compose/translate/update-order.ts';
 import { describeReleases, describeUnrestarted } from '../../compose/update-gaps.ts';
+import { isDeclaredStopped } from '../../controller/plan/stacks/health/stopped-services.ts';
 import { composeKeyOf } from '../../model/compose-key.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import { isSameJson } from '../../model/same-json.ts';
@@ -48,10 +49,13 @@ export function describeGaps(
   const failed = lateFailure ? [`The previous release failed: ${lateFailure}`] : [];
   // These files only undo what has already been undone, so they start no task that could fail.
   if (rollback && preview?.changes.length === 0) return failed;
+  // A stopped service starts no task that could fail.
+  const stopped = rendered.desired.services.filter(isDeclaredStopped).map(({ name }) => composeKeyOf(name, stack.name));
   const news = describe(stack, rendered.file, previous?.file).filter(
     (line) =>
-      !known.some((other) => isSameJson(other, line)) ||
-      (changed.includes(line.key) && (line.isWarning || !isTerminal)),
+      !stopped.includes(line.key) &&
+      (!known.some((other) => isSameJson(other, line)) ||
+        (changed.includes(line.key) && (line.isWarning || !isTerminal))),
   );
   return [
     ...failed,
@@ -61,7 +65,7 @@ export function describeGaps(
   ];
 }
 
-/** The services that have replicas in the deployed file, but no running task. The status omits finished replicas. */
+/** The services of the deployed file that have no running task. The status omits finished replicas. */
 function idleServicesOf(
   stack: string,
   deployed: StackFile | undefined,
@@ -73,6 +77,9 @@ function idleServicesOf(
   });
   return {
     finished: idle.flatMap(({ key, declared }) => (declared === 0 ? key : [])),
-    down: idle.flatMap(({ key, cause }) => (cause ? key : [])),
+    down: [
+      ...idle.flatMap(({ key, cause }) => (cause ? key : [])),
+      ...Object.entries(deployed?.services ?? {}).flatMap(([key, { deploy }]) => (deploy?.replicas === 0 ? key : [])),
+    ],
   };
 }

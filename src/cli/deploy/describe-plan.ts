@@ -18,6 +18,7 @@ import { nameList, plural } from '../../report/words.ts';
 import { describeGaps } from './describe-gaps.ts';
 import { describeRelease, imageLabelsIn } from './describe-release.ts';
 import { describeRouteChanges } from './describe-routes.ts';
+import { describeStops } from './describe-stops.ts';
 import { describeStorage, hasOneNode } from './describe-storage.ts';
 
 /** What `skep deploy` prints before its question. Pure. @param show how the operator would write a path */
@@ -54,6 +55,7 @@ export function describePlan(
       data.added,
     ),
     ...section('Storage:', [...describeStorage(plan), ...(project.existing ? [] : describeDataLocation(plan))]),
+    ...section('Stops:', describeStops(plan)),
     ...section('Ports:', describePorts(plan)),
     ...section('Routes:', describeRouteChanges(plan)),
     ...section('Ports of the routes:', isAboutPorts ? describeRouteExposure(plan.stack.routes, plan.spec) : []),

@@ -13,6 +13,7 @@ import { readStatus } from '../../report/status-files.ts';
 import { nameList } from '../../report/words.ts';
 import { describeOlderImages, describeSecretResults, describeUnsentImages } from './describe-release.ts';
 import { describeRenewal } from './describe-routes.ts';
+import { stoppedSitesOf } from './describe-stops.ts';
 import { describeServiceResults, type ServiceResult } from './service-results.ts';
 
 /** The last lines of a successful `skep deploy`. */
@@ -29,7 +30,8 @@ export async function describeResult(plan: DeployPlan, services: readonly Servic
     const cause = problem ? because : fault?.because;
     return stack === project.name ? { url, cause } : [];
   });
-  const working = sites.flatMap(({ url, cause }) => (cause ? [] : url)).join('  ');
+  const stopped = stoppedSitesOf(project.name, status);
+  const working = sites.flatMap(({ url, cause }) => (cause || stopped.has(url) ? [] : url)).join('  ');
   const broken = sites.flatMap(({ url, cause }) => (cause ? `${url} has a problem: ${cause}` : []));
   const [before, after] = [plan.status?.status.stacks ?? [], stacks].map((list) =>
     list.find(({ name }) => name === project.name),
@@ -44,7 +46,7 @@ export async function describeResult(plan: DeployPlan, services: readonly Servic
   return [
     `${isUnchanged ? 'Nothing changed. ' : ''}Stack ${project.name} is running on ${request.cluster}${commit}.`,
     ...(isUnchanged ? [] : describeServiceResults(services)),
-    ...[...(working ? [working] : []), ...broken, ...own].map((endpoint) => `  ${endpoint}`),
+    ...[...(working ? [working] : []), ...stopped.values(), ...broken, ...own].map((endpoint) => `  ${endpoint}`),
     ...describeRenewal(plan, status),
     ...(isUnchanged ? describeKeptTags(plan) : []),
     ...describeUnbuilt(plan),

@@ -81,7 +81,11 @@ const describeSites = (stack: string, file: StatusFile | null, summary: string):
   (file?.status.httpChecks ?? [])
     .filter((check) => check.stack === stack && check.state !== 'Pending')
     .filter(({ url, state }) => state === 'Passing' || !summary.includes(`${url} `))
-    .map(({ url, state }) => `  ${url} ${state === 'Passing' ? 'passed' : 'failed'} its last check`);
+    .map(({ url, state, verdict }) =>
+      verdict === 'Stopped'
+        ? `  ${url} is stopped`
+        : `  ${url} ${state === 'Passing' ? 'passed' : 'failed'} its last check`,
+    );
 
 /** The end of each service's log, the last output of its health check, and any out-of-memory kill. Omits what cannot be read. */
 async function readOutputs(

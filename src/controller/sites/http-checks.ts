@@ -147,7 +147,14 @@ async function checkOnce(
 ): Promise<HttpCheck> {
   const checkedAt = isoTime(clock.now());
   const startedAt = clock.monotonic();
-  const { responseMs: _, upstream: __, certificateFault: ___, serverErrorsSince = checkedAt, ...rest } = before;
+  const {
+    responseMs: _,
+    upstream: __,
+    certificateFault: ___,
+    responseStatus,
+    serverErrorsSince = checkedAt,
+    ...rest
+  } = before;
   const inState = (state: HttpCheck['state'], because: string): HttpCheck => ({
     ...rest,
     state,
@@ -171,6 +178,7 @@ async function checkOnce(
       responseMs: Math.round(clock.monotonic() - startedAt),
       ...((status === 502 || expectsTls) && target.upstream !== undefined && { upstream: target.upstream }),
       ...(expected === null && !fault && { passedAt: checkedAt }),
+      ...(expected !== null && { responseStatus: status }),
       ...(expected !== null && isServerError(status) && { serverErrorsSince }),
       ...(served && { certificateValidFrom: isoTime(served.validFrom) }),
       ...(certificateExpiresAt !== undefined && { certificateExpiresAt: isoTime(certificateExpiresAt) }),
@@ -180,7 +188,7 @@ async function checkOnce(
   }
 }
 
-/** 503 may be a maintenance page. A CDN reports faults of DNS, certificates and connections with 520 and above. */
+/** The errors that can withdraw a service. A CDN reports faults of DNS, certificates and connections with 520 and above. */
 const isServerError = (status: number): boolean => status >= 500 && status < 520 && status !== 503;
 
 function certificateFaultOf({ validTo, isForHost }: NonNullable<ProbeResponse['served']>, now: number): string | null {

@@ -35,7 +35,7 @@ export function observeSites(
   declared: ClusterRef | null,
   provider: Provider | null,
   previous: StatusFile | null,
-  { httpChecks, routes: routing, simulatedProbe, signal }: Reconciliation,
+  { httpChecks, routes: routing, simulatedProbe, simulatedRouteProbe, signal }: Reconciliation,
 ): Pick<Observed, 'httpChecks' | 'routes'> {
   const { cluster, record } = observed;
   const stacks = record.ok ? record.value?.deployments : undefined;
@@ -51,6 +51,10 @@ export function observeSites(
         ? routeCheck(route, proxyProbe(cluster, route, proxyMachinesOf(observed, previous), provider))
         : [],
     ),
+    ...(ref && !ref.isGoing ? routesOf(ref.spec) : []).flatMap((route) => {
+      const probe = route.redirectTo ? null : simulatedRouteProbe?.(cluster, route);
+      return probe ? routeCheck(route, probe) : [];
+    }),
   ].map((target) => ({ ...target, isProvisional: isBehindPendingRoute(target, routes) }));
   const results = httpChecks?.observe(cluster, targets, previous?.status.httpChecks ?? [], signal) ?? [];
   return { ...(results.length > 0 && { httpChecks: results }), ...(routes.length > 0 && { routes }) };

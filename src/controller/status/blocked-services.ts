@@ -10,7 +10,8 @@ import type { StatusInput } from './status-input.ts';
 const isUnavailable = ({ running, declared, isHanging }: ServiceStatus): boolean =>
   isHanging === true || (running === 0 && (declared ?? 0) > 0);
 
-function stackOf(name: string | undefined, { observed, desired }: StatusInput): StackServices | null {
+/** Null if the swarm or the stack's files cannot be read. */
+export function stackOf(name: string | undefined, { observed, desired }: StatusInput): StackServices | null {
   const swarm = observed.swarm.ok ? observed.swarm.value : null;
   const declared = desired?.spec.spec.stacks?.find((other) => other.name === name);
   const files = observed.stacks?.find((other) => other.name === name)?.desired;

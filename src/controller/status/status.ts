@@ -20,6 +20,7 @@ import { backupRequestsOf } from './backup-requests.ts';
 import { anonymousVolumeNotices, backupNotices, backupsOf, missingRepositoryNotices } from './backups.ts';
 import { withBlockers, withoutStartupCrashes } from './blocked-services.ts';
 import { changeOf } from './change.ts';
+import { httpChecksOf, stoppedSiteNotices } from './check-verdicts.ts';
 import { conditionsOf, messagesOf } from './conditions.ts';
 import { deploymentsOf } from './deployments.ts';
 import { recentActionsOf } from './done.ts';
@@ -82,13 +83,15 @@ function statusFileOf(input: StatusInput): StatusFile {
     ...anonymousVolumeNotices(observed, backups),
     ...jobNotices(observed.cluster, jobs),
     ...lostImageNotices(input),
+    ...stoppedSiteNotices(input),
     ...(desired && swarm
       ? exposureNotices(desired.spec, swarm, infrastructure?.network?.exposure, observed.stacks)
       : []),
     ...(input.controllerNotices ?? []),
   ];
+  const httpChecks = httpChecksOf(stacks, input);
   const sites = {
-    ...(observed.httpChecks && { httpChecks: [...observed.httpChecks] }),
+    ...(httpChecks && { httpChecks }),
     ...(observed.routes && { routes: [...observed.routes] }),
   };
   const volumes = volumesStatusOf(input);

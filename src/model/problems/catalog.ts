@@ -112,6 +112,7 @@ type NetworkNotice = (typeof NETWORK_NOTICES)[number];
 /** The kinds of `status.notices`. */
 const NOTICE_ROWS = {
   RecurringCrashes: { ...WARNING, title: 'Recurring crashes' },
+  SiteStopped: { ...WARNING, title: 'Site stopped' },
   NoMargin: { ...QUIET_WARNING, title: 'No manager fault tolerance' },
   RootCertificate: { ...WARNING, title: 'Root certificate expires' },
   Autolock: { ...ADVICE, title: 'Autolock is enabled' },

@@ -23,7 +23,10 @@ export function siteProblemsOf(status: SiteInputs, ofServices: readonly ClusterP
     ({ subject, severity }) => subject?.name === PROXY_SERVICE && severity === 'error',
   );
   const problems = [
-    ...httpChecks.filter(isCheckDown).map((check) => outageProblem(check, status, ofServices)),
+    ...httpChecks
+      // The notice `SiteStopped` reports the route of a stopped service.
+      .filter((check) => isCheckDown(check) && check.verdict !== 'Stopped')
+      .map((check) => outageProblem(check, status, ofServices)),
     ...routes.flatMap(({ host, path, problem, ...route }) =>
       problem
         ? clusterProblem(problem, {
@@ -56,7 +59,8 @@ function outageProblem(
     ofTasks.find(({ severity }) => severity === 'error') ?? ofTasks.find(({ severity }) => severity !== 'progress');
   const isUpstreamSuspect = check.upstream !== undefined && ofTasks.length === 0;
   const isFirstDeployment =
-    check.passedAt === undefined && (stack?.state === 'Deploying' || stack?.waitsFor !== undefined);
+    (check.passedAt === undefined || check.verdict === 'Starting') &&
+    (stack?.state === 'Deploying' || stack?.waitsFor !== undefined);
   const downMs = fromIsoTime(check.checkedAt ?? check.since) - fromIsoTime(check.passedAt ?? check.since);
   const isProxyRestarting =
     check.state === 'Unreachable' &&
@@ -68,7 +72,7 @@ function outageProblem(
   const problem = clusterProblem('SiteDown', {
     source: 'site',
     subject: siteSubject(check.url),
-    ...described(`${check.url} is down`, check.because),
+    ...described(`${check.url} is down`, check.cause ?? check.because),
     explainedBy: explanation?.id,
     ...(!explanation && stack?.state === 'Healthy' && { nextSteps: safestFirst(unexplainedAdvice(check)) }),
     ...(isUpstreamSuspect && {
@@ -76,6 +80,7 @@ function outageProblem(
         `check that the route has the right port, and that ${check.upstream} accepts plain HTTP/1.1 from other containers, not TLS or h2c`,
       ),
     }),
+    ...(!explanation && check.nextSteps?.length && { nextSteps: check.nextSteps }),
     ...(check.certificateFault && { nextSteps: safestFirst(RENEWAL_REMEDY) }),
   });
   return isExpected ? { ...problem, severity: 'progress' } : problem;

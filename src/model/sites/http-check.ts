@@ -1,12 +1,19 @@
 import type { z } from 'zod';
+import { sentenceOf } from '../diagnosis.ts';
 import { fromIsoTime } from '../iso-time.ts';
 import type { httpCheckStatusSchema } from '../status/site-status.ts';
 
 export type HttpCheck = z.output<typeof httpCheckStatusSchema>;
 
+export type CheckVerdict = NonNullable<HttpCheck['verdict']>;
+
 export const CERTIFICATE_WARNING_MS = 14 * 24 * 3_600_000;
 
 export const isCheckDown = ({ state }: HttpCheck): boolean => state === 'Failing' || state === 'Unreachable';
+
+/** Whether the check is down because a deployment has stopped a service, so that nothing waits for it to pass. */
+export const isDownOnPurpose = (verdict: CheckVerdict | undefined): boolean =>
+  verdict === 'Stopped' || verdict === 'Expected';
 
 /**
  * The checks as evidence about a release, which has no influence on a certificate. A route's check has seen the service's
@@ -44,9 +51,9 @@ export function unpassedCheckOf(
   }[] = [],
 ): UnpassedCheck | undefined {
   const unpassed = withoutCertificateFaults(checks).flatMap((check): readonly UnpassedCheck[] => {
-    const { url, state, because, since, checkedAt = since } = check;
+    const { url, state, because, cause = because, nextSteps, since, checkedAt = since } = check;
     const stack = stacks.find(({ name }) => name === check.stack);
-    if (!stack || stack.state === 'Deploying' || stack.state === 'Waiting') return [];
+    if (!stack || stack.state === 'Deploying' || stack.state === 'Waiting' || isDownOnPurpose(check.verdict)) return [];
     if (!isCheckDown(check))
       return isCheckedSince(check, stack.since)
         ? []
@@ -58,7 +65,7 @@ export function unpassedCheckOf(
       hasFailed && check.upstream
         ? `; if ${check.upstream} is only slow to start, the site returns by itself: add a healthcheck with a start_period, so that skep waits for it`
         : '';
-    return [{ message: `the check of ${url} fails: ${because}${advice}`, hasFailed }];
+    return [{ message: `the check of ${url} fails: ${sentenceOf({ cause, nextSteps })}${advice}`, hasFailed }];
   });
   return unpassed.find(({ hasFailed }) => hasFailed) ?? unpassed[0];
 }

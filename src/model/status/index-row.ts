@@ -47,7 +47,21 @@ export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFil
     ],
     ...(problems.length > 0 && { problems: [...problems] }),
     ...(status.httpChecks && {
-      httpChecks: status.httpChecks.map(({ route, because, upstream, since, checkedAt, passedAt, ...shown }) => shown),
+      httpChecks: status.httpChecks.map(
+        ({
+          route,
+          because,
+          responseStatus,
+          verdict,
+          cause,
+          nextSteps,
+          upstream,
+          since,
+          checkedAt,
+          passedAt,
+          ...shown
+        }) => shown,
+      ),
     }),
     ...(status.alerts && { alertDelayMs: status.alerts.delayMs }),
     ...(signs.length > 0 ? { signs } : {}),

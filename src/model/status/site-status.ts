@@ -2,6 +2,8 @@ import { z } from 'zod';
 import { diagnosisFields } from './next-steps-schema.ts';
 import { time } from './time.ts';
 
+const CHECK_VERDICTS = ['Stopped', 'Expected', 'Starting', 'Maintenance', 'Regression', 'Unrelated'] as const;
+
 export const httpCheckStatusSchema = z.strictObject({
   stack: z.string().describe('The stack that declares it'),
   url: z.string().describe('Without its query'),
@@ -12,6 +14,12 @@ export const httpCheckStatusSchema = z.strictObject({
       'Failing: the response has an unexpected status. Unreachable: there is no response, or clients refuse the certificate',
     ),
   because: z.string().describe('The status, or why there is no response; never a response body'),
+  responseStatus: z.int().optional().describe('The status of an unexpected response; if absent: there is none'),
+  verdict: z
+    .enum(CHECK_VERDICTS)
+    .optional()
+    .describe('What its failure means for the release: see docs/reference/deployments.md; if absent: it is not down'),
+  ...diagnosisFields,
   upstream: z
     .string()
     .optional()

@@ -90,6 +90,15 @@ export const dependencyNamesIn =
   (name: string): readonly string[] =>
     dependenciesOf(name, desired.services).map((dependency) => dependency.name);
 
+/** The names of the services that a request to this route may need: the routed service and its dependencies. */
+export function servicesBehind(
+  { service }: { readonly service: string },
+  { declared, desired }: Pick<StackSituation, 'declared' | 'desired'>,
+): readonly string[] {
+  const routed = `${declared.name}_${service}`;
+  return [routed, ...dependencyNamesIn({ desired })(routed)];
+}
+
 /** Fallback polling interval for work that sends a hint when it finishes. */
 export const STACK_RECHECK_MS = 5_000;
 /** Delay for an immediate requeue. */

@@ -2,10 +2,11 @@ import { type DeploymentRecord, isChangedBy, type ServiceChangeRecord } from '..
 import type { Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import type { DeploymentStatus } from '../../../../model/status/deployment-status.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
-import { isSameImage, servicePairsOf } from '../diff/comparison.ts';
+import { imageDifference, isSameImage, servicePairsOf } from '../diff/comparison.ts';
 import { endedWatchesOf, inheritedWatchesOf } from '../health/inherited-watches.ts';
 import { servingOf } from '../health/old-tasks.ts';
 import { watchOf } from '../health/outages.ts';
+import { scalingOf } from '../health/stopped-services.ts';
 import { releasesOf } from '../rollback/release-list.ts';
 import { currentRelease } from '../rollback/releases.ts';
 import { upstreamsOf } from '../rollback/rollback-routes.ts';
@@ -57,7 +58,18 @@ function changesOf(stack: StackSituation, record: StackRecord | undefined): Depl
     if (live.labels[LABEL.deployed] === hash && previousRelease?.services[name] === hash) return [];
     const isOtherImage = image && live.image && !isSameImage(image, live.image);
     const serving = servingOf(declared, live, stack, record);
-    return [[name, { ...(isOtherImage && { image: { from: live.image, to: image } }), ...serving }]];
+    // An unfinished deployment may already have changed the image.
+    const keepsImage =
+      previousRelease?.services[name] !== undefined &&
+      isSameImage(image, previousRelease.images?.[name]) &&
+      imageDifference(declared, live, stack, previousRelease.verified[name]) === null;
+    const change = {
+      ...(isOtherImage && { image: { from: live.image, to: image } }),
+      ...(keepsImage && ({ keepsImage } as const)),
+      ...scalingOf(declared, live, previousRelease),
+      ...serving,
+    };
+    return [[name, change]];
   });
   return Object.fromEntries(changes);
 }

@@ -5,7 +5,7 @@ import { unverifiedServiceNotices } from '../diff/comparison.ts';
 import { changedServices } from '../diff/differences.ts';
 import { refreshBaseline } from '../drift/baseline.ts';
 import { withCurrentOutage, withEarlyFailure, withLateFailure } from '../health/blame.ts';
-import { withCheckVerdict, withPassingChecks } from '../health/http-checks.ts';
+import { withCheckVerdict, withEarlierErrors, withPassingChecks } from '../health/http-checks.ts';
 import { withInheritedCrashes, withInheritedFailures } from '../health/inherited-watches.ts';
 import { withOutages } from '../health/outages.ts';
 import { withCheckCulprits } from '../health/server-errors.ts';
@@ -46,7 +46,7 @@ export function advanceDeployment(
   const observedDeployment = withOutages(
     stack,
     record,
-    withJobResults(stack, withPassingChecks(stack, deploymentOf(stack, record))),
+    withJobResults(stack, withEarlierErrors(stack, record, withPassingChecks(stack, deploymentOf(stack, record)))),
   );
   const { deployment, ...plan } = withCheckVerdict(
     stack,

@@ -15,6 +15,7 @@ import { differingFields, isComparable, servicePairsOf } from '../diff/compariso
 import { isCrashingVersion } from '../rollback/worse-versions.ts';
 import { hasSafeDefaults, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { isUnderReplicated } from './health.ts';
+import { isDeclaredStopped } from './stopped-services.ts';
 
 /** The tasks that keep serving while a new version, which started first, is not healthy. Edition 2 only. */
 
@@ -28,7 +29,8 @@ type Serving = Pick<ServiceChangeRecord, 'serving' | 'servingState'>;
  * Captures the version that is serving before `declared` is submitted, so that a failed update can return to it: its
  * hash, image, replicas, pinned node and routes. `mayRestart` is set if it runs fully and its mounts allow a later
  * restart. While only old tasks run, the earlier entry is carried over. Otherwise empty for a job, a service that skep
- * did not deploy, or before edition 2.
+ * did not deploy, or before edition 2. Always empty if either version has no replicas, so that no withdrawal undoes a
+ * stop or a start.
  */
 export function servingOf(
   declared: DesiredService,
@@ -36,6 +38,7 @@ export function servingOf(
   stack: StackSituation,
   record: StackRecord | undefined,
 ): Serving {
+  if (isDeclaredStopped(declared) || service.replicas === 0) return {};
   const previous = record?.deployment?.services[service.name] ?? {};
   if (runsOnlyOldTasks(service, stack)) {
     const { serving, servingState, withdrawal } = previous;
@@ -111,7 +114,7 @@ export function oldTaskHold(
 ): StackPlan | null {
   const [, service] =
     servicePairsOf(stack).find(([declared, live]) => {
-      if (!names.includes(live.name) || !runsOnlyOldTasks(live, stack)) return false;
+      if (!names.includes(live.name) || !runsOnlyOldTasks(live, stack) || isDeclaredStopped(declared)) return false;
       if (!isComparable(live, stack)) return live.labels[LABEL.deployed] === declared.hash;
       const fields = differingFields(declared, live, stack, record?.verified?.[live.name]);
       return fields.every((field) => SERVICE_FIELDS.includes(field));

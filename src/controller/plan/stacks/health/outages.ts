@@ -39,7 +39,11 @@ export const BURST_PATIENCE_MS = 60_000;
  * When the watch period of a release ends. The period starts again after each outage, but never lasts beyond `bound`.
  * `isComplete` is false if that limit cuts it short.
  */
-export function watchOf({ declared }: StackSituation, { at }: HealthyRelease, { services }: DeploymentRecord) {
+export function watchOf(
+  { declared }: Pick<StackSituation, 'declared'>,
+  { at }: HealthyRelease,
+  { services }: DeploymentRecord,
+) {
   const lengthMs = durationMs(declared.watch ?? DEFAULT_WATCH);
   const outageEnds = Object.values(services).flatMap(({ outage }) =>
     outage ? (outage.endedAt ?? Number.POSITIVE_INFINITY) : [],

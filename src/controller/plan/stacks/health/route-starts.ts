@@ -1,26 +1,21 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { diagnosed } from '../../../../model/diagnosis.ts';
 import { fromIsoTime } from '../../../../model/iso-time.ts';
-import { withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
+import { isDownOnPurpose, withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
 import { routeUrlOf } from '../../../../model/sites/route.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { hasSettled } from '../deployment/progress.ts';
 import { servicePairsOf } from '../diff/comparison.ts';
 import {
-  dependenciesOf,
   hasSafeDefaults,
   STACK_RECHECK_MS,
   type StackPlan,
   type StackSituation,
+  servicesBehind,
 } from '../stack-plan.ts';
+import { checkIdOf, checkVerdictOf } from './check-verdict.ts';
 
 /** Docker reports a task without a health check as running before it listens. In edition 2, its route's check stands in. */
-
-/** The names of the services that a request to this route may need: the routed service and its dependencies. */
-export function servicesBehind({ service }: { readonly service: string }, { declared, desired }: StackSituation) {
-  const routed = `${declared.name}_${service}`;
-  return [routed, ...dependenciesOf(routed, desired.services).map(({ name }) => name)];
-}
 
 /**
  * Keeps a deployment whose tasks all run from becoming healthy while a route that worked before has not been checked
@@ -40,7 +35,8 @@ export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPl
     const url = routeUrlOf(route);
     const check = checks.find((one) => one.route && one.url === url);
     const starting = unchecked.filter(({ name }) => servicesBehind(route, stack).includes(name));
-    if (!check || starting.length === 0 || !passingChecks.includes(`route ${url}`)) continue;
+    if (!check || starting.length === 0 || !passingChecks.includes(checkIdOf(check))) continue;
+    if (isDownOnPurpose(checkVerdictOf(check, stack, record))) continue;
     // Ignore a future timestamp from a node whose clock is ahead.
     const starts = starting.map(({ deployment }) => deployment?.startedAt ?? 0).filter((at) => at <= situation.now);
     const checkedAt = check.checkedAt ? fromIsoTime(check.checkedAt) : 0;

@@ -14,10 +14,11 @@ import { hasSafeDefaults, type StackPlan, type StackSituation } from '../stack-p
 
 /**
  * The updated services whose new task is still starting, each with its elapsed time and the ports that it listens on.
- * Excludes a first start, and a version that has been healthy: either may be slow for reasons other than its release.
+ * Excludes a first start, a start after a stop, and a version that has been healthy: each may be slow for reasons other than its release.
  */
 function startingUpdatesOf(stack: StackSituation, record: StackRecord | undefined) {
   const isUpdate = ({ name, hash }: DesiredService, { labels, deployment }: ServiceView): boolean => {
+    if (record?.deployment?.services[name]?.scaling === 'start') return false;
     const healthy = releasesOf(record).flatMap(({ services }) => services[name] ?? []);
     return !deployment?.stopped && labels[LABEL.deployed] === hash && healthy.length > 0 && !healthy.includes(hash);
   };

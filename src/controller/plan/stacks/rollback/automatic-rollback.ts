@@ -64,14 +64,15 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
   }
   const why = deployedRelease?.failure ?? deployment?.failure;
   const isDue = isAutomatic && why !== undefined && !plan.awaitsWithdrawal && !hasVerdictExpired(stack, previous);
-  if (isDue && risksOf(target).length + objectionsTo(release, stack).length === 0) {
+  const objections = objectionsTo(release, stack, nextRecord);
+  if (isDue && risksOf(target).length + objections.length === 0) {
     const wait = migrationWaitOf(
       target.steps.map(({ service }) => service),
       stack,
       nextRecord,
     );
     if (wait) {
-      const { details, step } = adviceOf(target, release, stack, false);
+      const { details, step } = adviceOf(target, release, stack, { isDue: false, objections });
       return {
         ...withNextSteps(withDetails(described, `skep rolls back ${wait}`, ...details), step),
         recheckMs: SLOW_RECHECK_MS,
@@ -80,7 +81,8 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
     return startRollback(stack, withoutSteps({ ...plan, nextRecord }, previous), release, { by: null, why });
   }
   if (described.state === 'Healthy' || described.state === 'Deploying') return described;
-  return withRollbackAdvice(described, manualRollbackOf(stack, plan, release, target, isDue), stack, target);
+  const advice = manualRollbackOf(stack, plan, release, target, { isDue, objections });
+  return withRollbackAdvice(described, advice, stack, target);
 }
 
 /** Whether the release had already failed, and its watch is over. It has served since, so only an operator undoes it. */
@@ -88,6 +90,12 @@ function hasVerdictExpired(stack: StackSituation, record: StackRecord): boolean 
   const release = currentRelease(stack, record);
   if (release?.failure === undefined || !record.deployment) return false;
   return stack.situation.now > watchOf(stack, release, record.deployment).endsAt;
+}
+
+interface Decision {
+  /** True: skep would have rolled back by itself, if there were no risk and no objection. */
+  readonly isDue: boolean;
+  readonly objections: readonly string[];
 }
 
 interface RollbackAdvice {
@@ -132,7 +140,7 @@ function manualRollbackOf(
   plan: StackPlan,
   release: HealthyRelease,
   target: RollbackTarget,
-  isDue: boolean,
+  decision: Decision,
 ): RollbackAdvice {
   // Once every failed service is withdrawn, nothing is urgent. The command lists the risks and the backups.
   if (plan.rollback && plan.state === 'RolledBack' && risksOf(target).length > 0 && !refusalOf(target)) {
@@ -145,24 +153,21 @@ function manualRollbackOf(
       ),
     };
   }
-  const advice = adviceOf(target, release, stack, isDue);
+  const advice = adviceOf(target, release, stack, decision);
   return { ...advice, details: [...advice.details, ...describeBackups(target)] };
 }
 
-/**
- * Tells the operator how to roll back to `release`, with the risks and any service that cannot return.
- * @param isDue skep would have rolled back by itself, if there were no risk
- */
+/** Tells the operator how to roll back to `release`, with the risks and any service that cannot return. */
 function adviceOf(
   target: RollbackTarget,
   release: HealthyRelease,
   stack: StackSituation,
-  isDue: boolean,
+  { isDue, objections }: Decision,
 ): RollbackAdvice {
   const refusal = refusalOf(target);
   const details = refusal ? [`the whole stack cannot be rolled back, because ${refusal.why}`] : [];
   if (refusal?.others.length === 0) return { details };
-  const risks = [...risksOf(limitedTo(target, refusal?.others)), ...objectionsTo(release, stack)].join(', and ');
+  const risks = [...risksOf(limitedTo(target, refusal?.others)), ...objections].join(', and ');
   const command = SKEP.rollback(stack.situation.record.cluster, stack.observed.name, { services: refusal?.others });
   const goal = `to return ${refusal ? 'the other services ' : ''}to ${describeRelease(release)}`;
   if (risks === '') return { details, step: commandStep(`${goal}, run `, command) };

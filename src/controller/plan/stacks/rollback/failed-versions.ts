@@ -8,8 +8,7 @@ import { confirmation } from '../../confirmation.ts';
 import { changedFields, ONLY_VALUES_CHANGED } from '../diff/changed-fields.ts';
 import { declaredImage } from '../diff/comparison.ts';
 import { withdrawalOf } from '../health/old-tasks.ts';
-import { servicesBehind } from '../health/route-starts.ts';
-import type { StackPlan, StackSituation } from '../stack-plan.ts';
+import { type StackPlan, type StackSituation, servicesBehind } from '../stack-plan.ts';
 
 /**
  * Any change to a stack's files ends its rollback. That must not bring back a version that is known to fail, so the

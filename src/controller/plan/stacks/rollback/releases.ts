@@ -4,6 +4,7 @@ import { isSameJson } from '../../../../model/same-json.ts';
 import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { isDeclaredStopped } from '../health/stopped-services.ts';
 import type { StackSituation } from '../stack-plan.ts';
 import { releasesOf, withReleases } from './release-list.ts';
 
@@ -22,8 +23,10 @@ export const commitOf = ({ observed: { release }, situation }: StackSituation): 
   release ? (release.commit?.commit ?? null) : situation.desired.source.commit;
 
 /** The release of the current files, if they have become healthy. */
-export const currentRelease = ({ desired }: StackSituation, { releases: [latest] = [] }: StackRecord) =>
-  latest?.hash === desired.hash ? latest : undefined;
+export const currentRelease = (
+  { desired }: Pick<StackSituation, 'desired'>,
+  { releases: [latest] = [] }: StackRecord,
+) => (latest?.hash === desired.hash ? latest : undefined);
 
 /**
  * The releases to which the files with this hash can be rolled back: the five newest of other files that have not
@@ -46,7 +49,14 @@ export function withCurrentRelease(stack: StackSituation, record: StackRecord, a
     verified: record.verified ?? {},
     jobs: liveServices.filter(hasRunOnce).map(({ name }) => name),
   };
-  return withReleases(record, [release, ...targetsOf(record, desired.hash)]);
+  return withReleases(record, [withStopped(release, stack), ...targetsOf(record, desired.hash)]);
+}
+
+/** Adds the services that the files stop, as far as the release has their versions. skep 0.12 did not record them. */
+function withStopped(release: HealthyRelease, { desired }: Pick<StackSituation, 'desired'>): HealthyRelease {
+  const found = desired.services.filter((one) => isDeclaredStopped(one) && release.services[one.name] === one.hash);
+  const stopped = [...new Set([...(release.stopped ?? []), ...found.map(({ name }) => name)])];
+  return stopped.length > 0 ? { ...release, stopped } : release;
 }
 
 export function mapReleases(record: StackRecord, change: (release: HealthyRelease) => HealthyRelease): StackRecord {
@@ -75,7 +85,12 @@ export function withEventsSince({ desired, liveServices }: StackSituation, recor
   const hashes = new Map(desired.services.map(({ name, hash }) => [name, hash]));
   const changing = liveServices.filter(({ name, labels }) => labels[LABEL.deployed] !== hashes.get(name));
   return mapReleases(record, (release) => {
-    const { images: knownImages, jobsSince: knownJobs = [], backups: knownBackups, ...rest } = release;
+    const {
+      images: knownImages,
+      jobsSince: knownJobs = [],
+      backups: knownBackups,
+      ...rest
+    } = withStopped(release, { desired });
     const running = changing.filter(({ name, labels }) => labels[LABEL.deployed] === release.services[name]);
     const images = {
       ...Object.fromEntries(running.flatMap(({ name, image }) => (image ? [[name, image]] : []))),

@@ -2,10 +2,11 @@ import type { ServiceChangeRecord } from '../../../../model/deployment.ts';
 import { fromIsoTime } from '../../../../model/iso-time.ts';
 import { NO_SERVICE, unservedRoutesOf } from '../../../../model/rollback-risks.ts';
 import { isSameJson } from '../../../../model/same-json.ts';
-import { withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
+import { isDownOnPurpose, withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
 import { routeNameOf, routeUrlOf, unreadyRouteOf } from '../../../../model/sites/route.ts';
 import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
+import { checkVerdictOf } from '../health/check-verdict.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { releasesOf } from './release-list.ts';
 import { currentRelease, mapReleases } from './releases.ts';
@@ -65,15 +66,15 @@ export function routeChangesOf(release: HealthyRelease, stack: StackSituation): 
 
 /**
  * The HTTP checks of the stack's routes that do not yet show that its current tasks work: they are not passing, or last
- * ran before `at` or before the latest start of a task.
+ * ran before `at` or before the latest start of a task. Excludes those that are down because a service was stopped.
  */
-export function unpassedChecksOf(stack: StackSituation, at = 0) {
+export function unpassedChecksOf(stack: StackSituation, record: StackRecord | undefined, at = 0) {
   const starts = stack.liveServices.map(({ deployment }) => deployment?.startedAt ?? 0);
   // Ignore a future timestamp from a node whose clock is ahead.
   const since = Math.max(at, ...starts.filter((start) => start <= stack.situation.now));
-  return routeChecksOf(stack).filter(
-    ({ state, checkedAt }) => state !== 'Passing' || !checkedAt || fromIsoTime(checkedAt) < since,
-  );
+  return routeChecksOf(stack)
+    .filter(({ state, checkedAt }) => state !== 'Passing' || !checkedAt || fromIsoTime(checkedAt) < since)
+    .filter((check) => !isDownOnPurpose(checkVerdictOf(check, stack, record)));
 }
 
 /**
@@ -103,7 +104,9 @@ export function withRouteChecks(
     routes?.filter(({ service }) => stack.liveServices.some(({ name }) => name === service)),
   );
   if (unready) return waiting(unready.message);
-  const check = unpassedChecksOf(stack, rollback.at).find(({ url }) => !unserved.map(routeUrlOf).includes(url));
+  const check = unpassedChecksOf(stack, deployed.nextRecord ?? undefined, rollback.at).find(
+    ({ url }) => !unserved.map(routeUrlOf).includes(url),
+  );
   if (!check) return { plan, isComplete: true };
   const result = check.state === 'Passing' ? '' : `: ${check.because}`;
   return waiting(`the check of ${check.url} has not passed yet${result}`);

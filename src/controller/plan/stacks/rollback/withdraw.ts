@@ -292,7 +292,7 @@ function withWithdrawn(stack: StackSituation, plan: RecordedPlan): RecordedPlan 
     (one) =>
       one.failure === undefined && services.every((name) => one.services[name] === deployment.services[name]?.serving),
   );
-  const isComplete = problem === null && unpassedChecksOf({ ...stack, liveServices: withdrawn }).length === 0;
+  const isComplete = problem === null && unpassedChecksOf({ ...stack, liveServices: withdrawn }, record).length === 0;
   const cancelSteps = cancelStepsOf(stack, record);
   const rollback = {
     at: isoTime(at),

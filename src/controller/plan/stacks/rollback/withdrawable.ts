@@ -16,6 +16,7 @@ import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { obstacleOf } from '../deployment/order.ts';
 import { wasHealthyInDeployment } from '../deployment/progress.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
+import { hasEarlierErrors } from '../health/check-verdict.ts';
 import { crashVerdictsOf, describeCrash } from '../health/crashes.ts';
 import { explainTaskError } from '../health/health.ts';
 import { runsOnlyOldTasks } from '../health/old-tasks.ts';
@@ -123,7 +124,7 @@ export function mayWithdraw(service: ServiceView, stack: StackSituation, record:
   const { name, image = '', deployment } = service;
   const { mayRestart, image: oldImage } = change.servingState ?? {};
   if (!wasHealthyInDeployment(service, record) && hasItsOldTasks(service, change, stack)) return true;
-  if (!mayRestart || stack.declared.onFailure !== 'Rollback') return false;
+  if (!mayRestart || stack.declared.onFailure !== 'Rollback' || hasEarlierErrors(name, record.deployment)) return false;
   // Without an order, a job runs beside the new version, when the old one has already stopped.
   const completedJobs = Object.entries(record.deployment.services).flatMap(([other, { job }]) =>
     job === 'complete' && isOrdered(stack) ? other : [],

@@ -4,7 +4,9 @@ import type { HealthyRelease, StackRecord } from '../../../../model/stack-record
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { hasStarted } from '../deployment/progress.ts';
+import { hasEarlierErrors } from '../health/check-verdict.ts';
 import { keepsCrashing } from '../health/crashes.ts';
+import { scalingObjectionsTo } from '../health/stopped-services.ts';
 import { hasDesiredVersion, type StackSituation } from '../stack-plan.ts';
 import { releasesOf } from './release-list.ts';
 import { changedSince, isMigration, mapReleases } from './releases.ts';
@@ -41,10 +43,8 @@ export const isCrashingVersion = (
   );
 
 /** Why a rollback to the release may make things worse, in any edition. Each clause can follow "because". */
-export function objectionsTo(
-  release: HealthyRelease,
-  { observed, desired, liveServices }: StackSituation,
-): readonly string[] {
+export function objectionsTo(release: HealthyRelease, stack: StackSituation, record: StackRecord): readonly string[] {
+  const { observed, desired, liveServices } = stack;
   const returning = changedSince(release, liveServices).filter((service) => !isMigration(service, release));
   const removed = Object.keys(release.services).filter(
     (name) => !release.jobs.includes(name) && !desired.services.some((service) => service.name === name),
@@ -52,6 +52,8 @@ export function objectionsTo(
   const settingsOf = (hash = '') => observed.versions?.[hash];
   const objections = returning.flatMap(({ name, labels }) => {
     if (release.crashing?.includes(name)) return `the previous version of ${name} was crashing too`;
+    if (record.deployment && hasEarlierErrors(name, record.deployment))
+      return `the server errors began before ${name} was updated`;
     const newer = settingsOf(labels[LABEL.deployed]);
     // A new service may be a removed one under another name.
     const [setting] = (name in release.services ? [name] : removed).flatMap(
@@ -59,5 +61,5 @@ export function objectionsTo(
     );
     return setting ? `the previous value of ${setting} may select another database` : [];
   });
-  return [...new Set(objections)].sort();
+  return [...new Set([...objections, ...scalingObjectionsTo(release, stack, record)])].sort();
 }

@@ -1,0 +1,53 @@
+import { isDeclaredStopped } from '../../controller/plan/stacks/health/stopped-services.ts';
+import { servicesBehind } from '../../controller/plan/stacks/stack-plan.ts';
+import { shownUrlOf } from '../../model/cluster-spec/http-checks-schema.ts';
+import { composeKeyOf } from '../../model/compose-key.ts';
+import { isDownOnPurpose } from '../../model/sites/http-check.ts';
+import { routeUrlOf } from '../../model/sites/route.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
+import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
+import { observedServices } from '../../operations/deploy/observed-stack.ts';
+
+/** What `skep deploy` says about the services that a release stops with `replicas: 0`. Pure. */
+
+/** For the plan: each site that goes down, or may. */
+export function describeStops({ stack, rendered: { desired }, status }: DeployPlan): readonly string[] {
+  const live = observedServices(status) ?? [];
+  const stopped = desired.services
+    .filter((one) => isDeclaredStopped(one) && live.some(({ name, replicas }) => name === one.name && replicas !== 0))
+    .map(({ name }) => name);
+  if (stopped.length === 0) return [];
+  const keysOf = (names: readonly string[]): string => names.map((name) => composeKeyOf(name, stack.name)).join(', ');
+  const mayGoDown = (url: string): string => `${url} goes down if it needs ${keysOf(stopped)}`;
+  const routes = (stack.routes ?? []).map((route) => {
+    const url = routeUrlOf(route);
+    const needed = servicesBehind(route, { declared: stack, desired }).filter((name) => stopped.includes(name));
+    if (needed.includes(`${stack.name}_${route.service}`)) return `${url} goes down, because ${route.service} stops`;
+    return needed.length > 0
+      ? `${url} may go down, because ${route.service} depends on ${keysOf(needed)}`
+      : mayGoDown(url);
+  });
+  const sites = [...routes, ...(stack.httpChecks ?? []).map(({ url }) => mayGoDown(shownUrlOf(url)))];
+  return [
+    `${keysOf(stopped)}: no replicas until a later release gives ${stopped.length === 1 ? 'it' : 'them'} some`,
+    ...sites,
+    ...(sites.length > 0 ? ['The statuses 502 to 504 do not fail this release, whatever causes them.'] : []),
+  ];
+}
+
+/** For the result: the sites that are down because of a stop, each with its line. */
+export function stoppedSitesOf(
+  stack: string,
+  { httpChecks = [], routes = [], notices = [] }: Partial<ClusterStatus> = {},
+) {
+  // The last check may have passed while the tasks were stopping.
+  const stopped = notices.flatMap(({ kind, subject, what }) =>
+    kind === 'SiteStopped' && routes.some((route) => route.stack === stack && routeUrlOf(route) === subject?.name)
+      ? ([[subject?.name, what]] as const)
+      : [],
+  );
+  const down = httpChecks.flatMap(({ url, verdict, because, cause = because, ...check }) =>
+    check.stack === stack && isDownOnPurpose(verdict) ? ([[url, `${url} is down: ${cause}`]] as const) : [],
+  );
+  return new Map([...down, ...stopped]);
+}

@@ -1,0 +1,74 @@
+import { SKEP } from '../../model/commands.ts';
+import { commandStep, type Diagnosis, diagnosed, remediedBy } from '../../model/diagnosis.ts';
+import { type HttpCheck, isCheckDown } from '../../model/sites/http-check.ts';
+import { withRestoredRoutes } from '../../model/sites/restored-routes.ts';
+import { routesOf, routeUrlOf } from '../../model/sites/route.ts';
+import type { ClusterStatus, Notice } from '../../model/status/status.ts';
+import { checkIdOf, checkVerdictOf } from '../plan/stacks/health/check-verdict.ts';
+import { isStoppedByFiles, scaledBy } from '../plan/stacks/health/stopped-services.ts';
+import { stackOf } from './blocked-services.ts';
+import type { StatusInput } from './status-input.ts';
+
+/** Puts the planner's verdicts on HTTP checks into the status, also while a restore or a pause suspends the stack's planning. */
+
+type Stacks = NonNullable<ClusterStatus['stacks']>;
+
+/** A check whose stack cannot be evaluated now retains its verdict for as long as it retains its state. */
+export function httpChecksOf(stacks: Stacks, input: StatusInput): HttpCheck[] | undefined {
+  const { observed, record, before } = input;
+  return observed.httpChecks?.map(({ verdict: _, cause: __, nextSteps: ___, ...check }) => {
+    if (!isCheckDown(check)) return check;
+    const stack = record && stackOf(check.stack, input);
+    if (!stack) {
+      const isSame = (other: HttpCheck) => checkIdOf(other) === checkIdOf(check) && other.since === check.since;
+      const { verdict, cause, nextSteps } = before?.status.httpChecks?.find(isSame) ?? {};
+      return { ...check, ...(verdict && { verdict }), ...(cause && { cause, nextSteps }) };
+    }
+    const situation = { ...stack.situation, httpChecks: observed.httpChecks, routes: observed.routes };
+    const verdict = checkVerdictOf(check, { ...stack, situation }, record.deployments?.[check.stack]);
+    const { cause, nextSteps } = diagnose({ ...check, verdict }, stacks, input) ?? {};
+    return { ...check, ...(verdict && { verdict }), ...(cause && { cause, nextSteps }) };
+  });
+}
+
+const startAgainAdvice = (names: readonly string[]): string =>
+  `to serve it again, deploy ${names.join(', ')} with replicas`;
+
+function diagnose(check: HttpCheck, stacks: Stacks, { record, observed }: StatusInput): Diagnosis | undefined {
+  const { verdict, because } = check;
+  if (verdict === 'Expected') {
+    const stopped = scaledBy(record?.deployments?.[check.stack]?.deployment, 'stop');
+    return diagnosed(`${because}; the last deployment has stopped ${stopped.join(', ')}`, startAgainAdvice(stopped));
+  }
+  if (verdict !== 'Maintenance') return undefined;
+  const hasTarget = stacks.some(({ name, lastHealthy, rollback }) => name === check.stack && lastHealthy && !rollback);
+  return diagnosed(
+    `${because}, which may be a maintenance page, so skep does not undo the release`,
+    hasTarget && commandStep('if that status is not intended, run ', SKEP.rollback(observed.cluster, check.stack)),
+  );
+}
+
+/** One notice for each route whose service is stopped by its files. It replaces the outage of that route's check. */
+export function stoppedSiteNotices(input: StatusInput): readonly Notice[] {
+  const { desired, record, before } = input;
+  const routes = desired ? routesOf(withRestoredRoutes(desired.spec, record?.deployments)) : [];
+  // The proxy itself answers a redirect.
+  return routes
+    .filter(({ redirectTo }) => !redirectTo)
+    .flatMap((route): Notice | readonly Notice[] => {
+      const url = routeUrlOf(route);
+      const stack = record && stackOf(route.stack, input);
+      if (!stack)
+        return (
+          before?.status.notices?.filter(({ kind, subject }) => kind === 'SiteStopped' && subject?.name === url) ?? []
+        );
+      const service = stack.liveServices.find(({ name }) => name === route.service);
+      if (!service || !isStoppedByFiles(service, stack, record.deployments?.[route.stack])) return [];
+      return {
+        kind: 'SiteStopped',
+        subject: { kind: 'Site', name: url },
+        what: `${url} is stopped, because ${service.name} was deployed with replicas: 0`,
+        ...remediedBy(startAgainAdvice([service.name])),
+      };
+    });
+}
