@@ -47,6 +47,9 @@ export const holdKind = (reason: HoldReason): HoldKind => HOLDS[reason];
 /** Whether the hold means that the whole swarm is down. Such holds are reported first. */
 export const isSwarmWideHold = ({ reason }: { readonly reason: string }): boolean =>
   reason === 'QuorumLost' || reason === 'SwarmUnreachable';
+/** Whether the hold ends by itself when a maintenance window opens. Such a hold is no failure. */
+export const isScheduledHold = ({ opensAt }: { readonly opensAt?: string | undefined }): boolean =>
+  opensAt !== undefined;
 /** The page that explains the reason. The package ships docs/. */
 export const holdPage = (reason: string): string => `docs/holds.md#${reason.toLowerCase()}`;
 /** Reasons written by earlier versions, which are still accepted on read. */
@@ -73,6 +76,8 @@ export interface Hold {
   readonly beginsDeletion?: true;
   /** True if an operator requested this hold, although its reason normally raises an alert. */
   readonly isWished?: true;
+  /** For `OutsideWindow`: when the next window opens, in ISO 8601. Omitted if there is none. */
+  readonly opensAt?: string;
   /** For `LocalDataHeld`: the machine that has the data. */
   readonly machine?: string;
   /** For a hold on the data of a whole node whose advice may be refined: why the node is due to leave. */

@@ -15,6 +15,8 @@ export interface Plan {
   readonly waits: readonly Wait[];
   /** True if nothing is pending, held or in progress, apart from updating the record. */
   readonly asDeclared: boolean;
+  /** True if `asDeclared` would be true without the changes that wait for a future maintenance window. */
+  readonly awaitsOnlyWindow?: true;
   /** The differences between the desired and actual state that this plan addresses, for the diff. */
   readonly differences: readonly Difference[];
   /** Differences that neither the spec nor skep caused. */

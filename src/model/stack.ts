@@ -316,6 +316,8 @@ export interface StackState extends StoredDiagnosis {
   readonly isUnseen?: true;
   readonly deployment?: DeploymentStatus;
   readonly isRetryable?: true;
+  /** True if it is Degraded only because tasks are missing or have only just started. */
+  readonly awaitsTasks?: true;
   /** See the status schema for the following fields. */
   readonly lastHealthy?: {
     at: string;

@@ -10,8 +10,9 @@ import { withdrawnServicesOf } from '../model/status/withdrawn-services.ts';
 export type StackStatus = NonNullable<ClusterStatus['stacks']>[number];
 
 /** False if an outage that the deployment did not cause explains the stack's state. */
-export const isFailing = ({ state, lateFailure, deployment }: StackStatus): boolean =>
-  (['Failed', 'RolledBack', 'Degraded'].includes(state) && !deployment?.outage) || lateFailure !== undefined;
+export const isFailing = ({ state, lateFailure, deployment, isMoving }: StackStatus): boolean =>
+  (['Failed', 'RolledBack', 'Degraded'].includes(state) && !deployment?.outage && !isMoving) ||
+  lateFailure !== undefined;
 
 /** False if the failure left every service on the last healthy deployment, as a failed check does. */
 export const needsRollback = (stack: StackStatus): boolean => isFailing(stack) && !stack.lastHealthy?.isRunning;

@@ -1,7 +1,7 @@
 import { SKEP } from '../model/commands.ts';
 import { sentenceOf } from '../model/diagnosis.ts';
 import { type Branch, branch } from './branch.ts';
-import type { ShownStack } from './stacks.ts';
+import { type ShownStack, stateLabelOf } from './stacks.ts';
 import { stepBranches } from './step-branches.ts';
 import { plural } from './words.ts';
 
@@ -9,7 +9,8 @@ import { plural } from './words.ts';
 export function stackBranch(stack: ShownStack, cluster: string): Branch {
   const { name, state, because, cause = because, details, nextSteps, dataHold, sign, tone, notices = [] } = stack;
   const children = [...stepBranches('to resolve:', nextSteps), ...warningBranches(notices, cluster)];
-  if (state !== 'Held') return branch(sign, `stack ${name}  ${state}`, sentenceOf({ cause, details }), tone, children);
+  if (state !== 'Held')
+    return branch(sign, `stack ${name}  ${stateLabelOf(stack)}`, sentenceOf({ cause, details }), tone, children);
   const causes = nextSteps && dataHold ? dataHold.problems : [cause];
   const facts = [...causes.map((text) => `why: ${text}`), ...(details ?? [])].map((text) => branch('', text));
   return branch(sign, `stack ${name}  ${state}`, '', tone, [...facts, ...children]);

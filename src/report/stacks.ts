@@ -22,7 +22,7 @@ export function shownStacksOf(status: ClusterStatus): readonly ShownStack[] {
   const problems = problemsOf(status).filter(({ source, severity }) => source === 'service' && severity !== 'progress');
   return stacks.map((stack) => {
     if (isLastKnown && stack.state === 'Healthy') return { ...stack, sign: '?', tone: 'warn' };
-    const own = { ...stack, ...styleOfStack(stack.state) };
+    const own = { ...stack, ...(stack.isMoving ? SEVERITY_STYLE.progress : styleOfStack(stack.state)) };
     const names = services.flatMap((service) => (service.stack === stack.name ? service.name : []));
     const worst = problems.find(({ subject }) => names.includes(subject?.name ?? ''));
     const style = worst && SEVERITY_STYLE[worst.severity];
@@ -34,3 +34,6 @@ export function shownStacksOf(status: ClusterStatus): readonly ShownStack[] {
     };
   });
 }
+
+/** The state in a view. A stack whose tasks a rollout moves is not called Degraded. */
+export const stateLabelOf = ({ state, isMoving }: Stack): string => (isMoving ? 'Moving' : state);

@@ -47,10 +47,12 @@ export async function reportFailure(
   const isTimeout = result.kind === 'waiting';
   const isUnfinished =
     failed.length === 0 && (stack?.state === 'Deploying' || stack?.state === 'Waiting' || staleSince);
+  const isInMaintenance =
+    stack?.state === 'Healthy' &&
+    file?.status.httpChecks?.some((one) => one.stack === name && one.verdict === 'Maintenance');
+  const undeployed = `is not deployed${isTimeout ? ` after ${describeDuration(timeoutMs)}` : ''}`;
   const verdict =
-    diagnosis?.state === 'Held'
-      ? 'is held'
-      : `is not deployed${isTimeout ? ` after ${describeDuration(timeoutMs)}` : ''}`;
+    diagnosis?.state === 'Held' ? 'is held' : isInMaintenance ? 'runs this release, but its site is down' : undeployed;
   function nextStep(): string {
     if (isUnfinished && isTimeout) return `to follow it, run ${followAdviceOf(plan)}`;
     if (!file || !stack || (!diagnosis && failed.length === 0 && !stack.lateFailure && stack.state !== 'Held'))

@@ -2,6 +2,7 @@ import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import { headlineProblemOf } from '../../model/status/health.ts';
+import { describeScheduled } from '../../model/status/scheduled-changes.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { evaluateStability, INITIAL_STABILITY } from '../../operations/wait/evaluate-stability.ts';
 import {
@@ -62,10 +63,12 @@ const REPLACEMENT_POLL_MS = 10_000;
  */
 export async function waitFor(options: WaitOptions, context: CliContext): Promise<number> {
   const { name, target, timeoutMs, wellForMs = 0 } = options;
-  const { result, wasHealthy } = await pollTarget(options, context);
+  const { result, file, wasHealthy } = await pollTarget(options, context);
   const report = (text: string): void => printTimed(target.only?.stack ?? name, text, context);
   if (result.kind === 'done') {
     report(wellForMs === 0 ? `is ${target.for}` : `stayed ${target.for} for ${describeDuration(wellForMs)}`);
+    if (file?.status.apartFromWindow && target.for === 'Deployed' && !target.only)
+      report(describeScheduled(file.status.holds));
     return EXIT.success;
   }
   if (result.kind === 'failed') {

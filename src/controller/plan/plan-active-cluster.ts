@@ -1,5 +1,5 @@
 import type { Desired, DesiredPool } from '../../model/desired.ts';
-import { type Hold, isSwarmWideHold } from '../../model/hold.ts';
+import { type Hold, isScheduledHold, isSwarmWideHold } from '../../model/hold.ts';
 import type { InfrastructureView, Machine, SharedInfrastructure } from '../../model/observed.ts';
 import type { Drift, Plan, Wait } from '../../model/plan.ts';
 import type { DurationSample } from '../../model/policy/durations.ts';
@@ -112,6 +112,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
     holds: [...swarm.holds.filter(isSwarmWideHold), ...swarm.holds.filter((hold) => !isSwarmWideHold(hold))],
     waits: [...swarm.waits, ...ports.waits],
     asDeclared: swarm.ready,
+    ...(swarm.awaitsOnlyWindow && { awaitsOnlyWindow: true }),
     drift: [
       ...(isApplied(record, desired) ? infrastructureDrift(infrastructure.shared) : []),
       ...(nodes.corrections?.drift ?? []),
@@ -171,6 +172,10 @@ function planNodes(situation: Situation, fullSituation: Situation) {
     work: withDataReports(work, rolloutPlan?.data.sources ?? new Map(), situation),
     moveOrder: rolloutPlan?.data.order,
     isComplete,
+    // A node that waits for its removal, and a spare machine for the next replacement, are more than the spec needs.
+    lacksNoNode: desired.pools.every(
+      ({ name, count }) => staying.filter((node) => node.pool?.name === name && isAdmitted(node)).length >= count,
+    ),
     rollout,
     sizePlan,
     restarts: rolloutPlan?.restarts,
@@ -186,7 +191,7 @@ type NodesPlan = ReturnType<typeof planNodes>;
  * disks. The cluster is `ready` if its nodes are complete and there is no step, hold or wait, apart from network
  * repair and the bound on the Raft log.
  */
-function planSwarm(situation: Situation, { work, isComplete, rollout }: NodesPlan) {
+function planSwarm(situation: Situation, { work, isComplete, lacksNoNode, rollout }: NodesPlan) {
   const isIdle = isComplete && situation.mayShrink && isEmpty(work);
   const rebalancePlan = planClusterRebalance(situation, rollout, isIdle);
   const networkRepair = planNetworkRepair(situation, isIdle && isEmpty(rebalancePlan));
@@ -199,6 +204,8 @@ function planSwarm(situation: Situation, { work, isComplete, rollout }: NodesPla
     holds,
     waits: hasNoWork && !isComplete ? [INCOMPLETE_WAIT] : waits,
     ready: hasNoWork && isComplete,
+    awaitsOnlyWindow:
+      lacksNoNode && steps.length + waits.length === 0 && holds.length > 0 && holds.every(isScheduledHold),
     rebalancePlan,
     networkRepair,
     raftLog: planRaftLog(situation, steps),

@@ -1,5 +1,6 @@
 import { formatUtcTime, fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import { AS_DECLARED, describeHealth, type HealthProblem } from '../../model/status/health.ts';
+import { describeScheduled } from '../../model/status/scheduled-changes.ts';
 import type { ClusterStatus, Condition, Notice } from '../../model/status/status.ts';
 import { readinessOf } from './stacks.ts';
 import type { StatusInput } from './status-input.ts';
@@ -20,7 +21,11 @@ export function conditionsOf(
   const conditions = [readyCondition(hasOnlyWorkloadProblems ? { ...verdict, message: nodesMessage } : verdict, input)];
   if (verdict.reconciling)
     conditions.push(withTransitionTime({ type: 'Reconciling', status: 'True', reason, message }, input));
-  if (verdict.stalled) conditions.push(withTransitionTime({ type: 'Stalled', status: 'True', reason, message }, input));
+  const judged = verdict.apartFromWindow ?? verdict;
+  if (judged.stalled)
+    conditions.push(
+      withTransitionTime({ type: 'Stalled', status: 'True', reason: judged.reason, message: judged.message }, input),
+    );
   if (reason === 'Unhealthy')
     conditions.push(withTransitionTime({ type: 'Remediating', status: 'True', reason, message }, input));
   // The verdict has only one reason, and a pause or a recovery takes precedence over a refused spec.
@@ -32,7 +37,9 @@ export function conditionsOf(
   );
   const readiness = readinessOf(stacks);
   if (readiness) conditions.push(withTransitionTime(readiness, input));
-  conditions.push(withTransitionTime(healthyCondition(verdict, problems), input));
+  const healthy = healthyCondition(judged, problems);
+  const scheduled = verdict.apartFromWindow ? [describeScheduled(input.plan.holds)] : [];
+  conditions.push(withTransitionTime({ ...healthy, message: [healthy.message, ...scheduled].join('; ') }, input));
   return conditions.map((condition) => ({ ...condition, message: withCaveats(condition.message, notices) }));
 }
 

@@ -9,6 +9,7 @@ import { meetsConstraints } from '../../model/swarm/constraints.ts';
 import type { Member } from '../../model/swarm/swarm-view.ts';
 import { intentOf } from '../plan/nodes.ts';
 import { moveOf } from './move.ts';
+import { isBlocked, isRollingOut, maxMovingMsOf } from './moved-tasks.ts';
 import type { StatusInput } from './status-input.ts';
 
 type Services = Pick<ClusterStatus, 'services' | 'servicesBelowStrength' | 'staleSince'>;
@@ -40,14 +41,20 @@ export function withDowntime<T extends Services>(current: T, stacks: Stacks, inp
     const shortfall = servicesBelowStrength.find(({ name }) => name === service.name);
     if (!shortfall) return service;
     const previous = input.before?.status.services?.find(({ name }) => name === service.name);
-    if (isPlanned(service, previous, input)) return { ...service, downtime: 'planned' };
+    const isStopped = isPlanned(service, previous, input);
+    // A drain goes on while the tasks that it has moved are starting.
+    const isMoved = isRollingOut(input) && hasStartingTask(service, input, 'assigned');
+    if (isStopped && !isMoved) return { ...service, downtime: 'planned' };
     const startingSince = previous?.startingSince ?? isoTime(now);
-    if (isStartingAgain(service, previous, input) && now - fromIsoTime(startingSince) < MAX_PLANNED_START_MS)
+    const limitMs = isMoved ? maxMovingMsOf(input) : MAX_PLANNED_START_MS;
+    if ((isStopped || isStartingAgain(service, previous, input)) && now - fromIsoTime(startingSince) < limitMs)
       return { ...service, downtime: 'planned', startingSince };
-    if (shortfall.running > 0) return service;
+    // Without this time, an overdue start would count as planned again.
+    const late = isMoved && previous?.startingSince ? { ...service, startingSince } : service;
+    if (shortfall.running > 0) return late;
     const downSince = previous?.downSince ?? (isReplaced(service, previous, stacks, input) ? isoTime(now) : null);
-    if (downSince === null) return service;
-    return { ...service, downSince, ...(now - fromIsoTime(downSince) >= delayMs && { downtime: 'overdue' }) };
+    if (downSince === null) return late;
+    return { ...late, downSince, ...(now - fromIsoTime(downSince) >= delayMs && { downtime: 'overdue' }) };
   });
   return { ...current, services, servicesBelowStrength };
 }
@@ -62,7 +69,7 @@ function hasLostLastNode(service: ServiceStatus, input: StatusInput): boolean {
   const live = observed.swarm.ok ? observed.swarm.value?.services.find(({ name }) => name === service.name) : undefined;
   const previous = before?.status.services?.find(({ name }) => name === service.name);
   if (live?.mode !== 'global' || live.restart !== 'any' || !previous) return false;
-  if (previous.downtime === 'planned') return plan.holds.length > 0 || isPlanned(service, previous, input);
+  if (previous.downtime === 'planned') return isBlocked(plan) || isPlanned(service, previous, input);
   return (
     previous.running > 0 || (before?.status.servicesBelowStrength.some(({ name }) => name === service.name) ?? false)
   );
@@ -82,23 +89,25 @@ function isReplaced(
 }
 
 /** Whether the tasks that skep stopped are starting. A new version is not part of the planned downtime. */
-function isStartingAgain(
-  { name, cause, update }: ServiceStatus,
-  previous: ServiceStatus | undefined,
-  { observed, plan }: StatusInput,
-): boolean {
-  if (previous?.downtime !== 'planned' || cause || update || plan.holds.length > 0) return false;
+function isStartingAgain(service: ServiceStatus, previous: ServiceStatus | undefined, input: StatusInput): boolean {
+  if (previous?.downtime !== 'planned' || service.cause || service.update || isBlocked(input.plan)) return false;
+  return hasStartingTask(service, input, 'any');
+}
+
+/** @param which `assigned` omits the tasks that wait for a node */
+function hasStartingTask({ name }: ServiceStatus, { observed }: StatusInput, which: 'any' | 'assigned'): boolean {
   const swarm = observed.swarm.ok ? observed.swarm.value : null;
   const id = swarm?.services.find((service) => service.name === name)?.id;
   return (swarm?.tasks ?? []).some(
-    ({ serviceId, desired, state }) => serviceId === id && desired === 'running' && state !== 'running',
+    ({ serviceId, desired, state, nodeId }) =>
+      serviceId === id && desired === 'running' && state !== 'running' && (which === 'any' || nodeId !== null),
   );
 }
 
 /** Tasks that fail are never planned. During a hold, maintenance does not end by itself. */
 function isPlanned(service: ServiceStatus, previous: ServiceStatus | undefined, input: StatusInput): boolean {
   const { plan, record, observed, before } = input;
-  if (hasFailingTasks(service) || plan.holds.length > 0) return false;
+  if (hasFailingTasks(service) || isBlocked(plan)) return false;
   const { move } = moveOf(input);
   const moving = move?.state === 'Away' ? [move.service, ...(move.with ?? [])] : [];
   // A service with no replicas lacks no task, so a backup's downtime first shows in the reconciliation that ends it.

@@ -15,7 +15,7 @@ export function stacksOf(input: StatusInput): Stacks {
   const { plan, before, observed } = input;
   const previousStacks = before?.status.stacks ?? [];
   if (!plan.stacks) return previousStacks;
-  return plan.stacks.map(({ recheckMs: _, lostImages: __, isUnseen, because, commit, ...stack }) => {
+  return plan.stacks.map(({ recheckMs: _, lostImages: __, awaitsTasks: ___, isUnseen, because, commit, ...stack }) => {
     const previous = previousStacks.find(({ name }) => name === stack.name);
     if (isUnseen && previous?.hash === stack.hash) return withLastKnownState(previous, because);
     const unchanged = previous?.state === stack.state ? previous : undefined;

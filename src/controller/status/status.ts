@@ -36,6 +36,7 @@ import { jobNotices, jobsOf } from './jobs.ts';
 import { observedCountsOf, type StatusCounts } from './last-known.ts';
 import { withoutLinkedImages } from './linked-images.ts';
 import { moveOf } from './move.ts';
+import { withMovedTasks } from './moved-tasks.ts';
 import { noticesOf } from './notices.ts';
 import { portsStatusOf } from './ports.ts';
 import { withRetainedCauses } from './services.ts';
@@ -44,7 +45,7 @@ import type { StatusInput } from './status-input.ts';
 import { taskHistoryOf } from './task-history.ts';
 import { statusWhileThrottled } from './throttled.ts';
 import { upcomingOf } from './upcoming.ts';
-import { evaluateCluster } from './verdict.ts';
+import { type ClusterVerdict, evaluateCluster } from './verdict.ts';
 import { volumesStatusOf } from './volumes.ts';
 import { withoutSecrets } from './without-secrets.ts';
 
@@ -66,7 +67,7 @@ function statusFileOf(input: StatusInput): StatusFile {
   const observedCounts = observedCountsOf(desired, observed, before?.status ?? null);
   const diagnosed = withRetainedCauses(withoutStartupCrashes(observedCounts, input), planned, input);
   const counts = withDowntime(withBlockers(diagnosed, input), planned, input);
-  const stacks = withFirstSteps(planned, counts, input);
+  const stacks = withMovedTasks(withFirstSteps(planned, counts, input), counts, input);
   const driftEntries = driftOf(input);
   const ports = portsStatusOf(observed);
   const infrastructure = observed.infrastructure.ok ? observed.infrastructure.value : null;
@@ -143,6 +144,7 @@ function statusFileOf(input: StatusInput): StatusFile {
       ...(verdict.released && { released: true as const }),
       conditions: conditionsOf(verdict, stacks, problems, notices, input),
       holds: holdsOf(input),
+      ...apartFromWindowOf(verdict),
       warnings: [...(desired?.warnings ?? [])],
       ...(notices.length > 0 ? { notices } : {}),
       ...alertSettingsOf(input),
@@ -192,6 +194,9 @@ function statusFileOf(input: StatusInput): StatusFile {
     },
   };
 }
+
+const apartFromWindowOf = ({ apartFromWindow: other }: ClusterVerdict): Pick<ClusterStatus, 'apartFromWindow'> =>
+  other ? { apartFromWindow: { phase: other.phase, reason: other.reason, because: other.message } } : {};
 
 /** Retains the previous cost if the observation failed. */
 function observedCostOf({ observed: { infrastructure }, before }: StatusInput): Pick<ClusterStatus, 'cost'> {

@@ -8,7 +8,7 @@ const MAX_THROTTLED_STATUS_MS = 300_000;
 
 type CarriedOverStatus = Pick<
   ClusterStatus,
-  'phase' | 'because' | 'summary' | 'conditions' | 'holds' | 'drift' | 'staleSince'
+  'phase' | 'because' | 'summary' | 'conditions' | 'holds' | 'apartFromWindow' | 'drift' | 'staleSince'
 >;
 
 /**
@@ -32,7 +32,9 @@ export function statusWhileThrottled(input: StatusInput): CarriedOverStatus | nu
   );
   const summary = `${lastMessage}, as last observed; waiting because ${cause}`;
   const because = `${summary}; next check ${describeNextReconcile(input)}.`;
-  return { phase, because, summary, conditions: conditions.map(unverified), holds, drift, staleSince };
+  const { apartFromWindow } = before.status;
+  const held = { holds, ...(apartFromWindow && { apartFromWindow }) };
+  return { phase, because, summary, conditions: conditions.map(unverified), ...held, drift, staleSince };
 
   function unverified(condition: Condition): Condition {
     if (condition.type !== 'Healthy' || condition.status !== 'True') return condition;

@@ -1,7 +1,7 @@
 import { SKEP } from '../../model/commands.ts';
 import type { Declared } from '../../model/declared.ts';
 import { commandStep, type Diagnosis, diagnosed, sentenceOf, withContext } from '../../model/diagnosis.ts';
-import type { Hold } from '../../model/hold.ts';
+import { type Hold, isScheduledHold } from '../../model/hold.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { Plan } from '../../model/plan.ts';
@@ -14,6 +14,7 @@ import type { ClusterStatus, Phase } from '../../model/status/status.ts';
 import { describeInvalidSpec, isReleased } from '../../model/status/summary.ts';
 import { describeStep, describeStepProgressive, type Step } from '../../model/step.ts';
 import { ALL_CHANGES } from '../plan/lifecycle/effective-spec.ts';
+import { maintenanceWindowHold } from '../plan/rollout/pace.ts';
 import { diagnoseRetained } from './retained.ts';
 
 /** The evaluated state of a cluster after a reconciliation, from which the conditions and messages are derived. */
@@ -30,6 +31,8 @@ export interface ClusterVerdict {
   readonly stalled: boolean;
   /** The phase is `Deleted`, but the swarm keeps running. */
   readonly released?: true;
+  /** Set if every hold waits for a future maintenance window: the verdict if those changes were not declared. */
+  readonly apartFromWindow?: ClusterVerdict;
 }
 
 export interface VerdictInput {
@@ -43,7 +46,9 @@ export interface VerdictInput {
 
 /** The relevant fields of the previous status. */
 type PreviousStatus = Pick<ClusterStatus, 'phase' | 'observedGeneration'> &
-  Partial<Pick<ClusterStatus, 'provider' | 'conditions' | 'deletesAt' | 'pools' | 'because' | 'released'>>;
+  Partial<
+    Pick<ClusterStatus, 'provider' | 'conditions' | 'deletesAt' | 'pools' | 'because' | 'released' | 'apartFromWindow'>
+  >;
 
 /** @param problems affect only the message: the phase describes nodes */
 export function evaluateCluster(
@@ -99,17 +104,39 @@ export function evaluateCluster(
       stalled: true,
     };
   }
-  const hold = plan.holds[0];
-  if (hold) {
-    const suffix = plan.holds.length > 1 ? ` (and ${plan.holds.length - 1} more)` : '';
-    return {
-      ...NO_CONDITIONS,
-      phase: 'Held',
-      reason: hold.reason,
-      message: `${holdMessage(hold)}${suffix}`,
-      stalled: true,
-    };
-  }
+  const hold = plan.holds.find((one) => !isScheduledHold(one)) ?? plan.holds[0];
+  if (!hold) return unheldVerdict(input, isWindowStillClosed(input) ? withoutWindow(previous) : previous, problems);
+  const message = `${holdMessage(hold)}${plan.holds.length > 1 ? ` (and ${plan.holds.length - 1} more)` : ''}`;
+  const held = { ...NO_CONDITIONS, phase: 'Held', reason: hold.reason, message } as const;
+  // A cluster that has never been ready deploys no stack until the window opens.
+  if (!isScheduledHold(hold) || record?.firstReadyAt == null) return { ...held, stalled: true };
+  const unheld = { ...plan, holds: [], asDeclared: plan.awaitsOnlyWindow === true };
+  const apartFromWindow = unheldVerdict({ ...input, plan: unheld }, withoutWindow(previous), problems);
+  return {
+    ...held,
+    message: apartFromWindow.ready ? message : `${apartFromWindow.message}; also ${message}`,
+    stalled: apartFromWindow.stalled,
+    apartFromWindow,
+  };
+}
+
+/** The previous status as if the changes that waited for a window had not been declared. */
+const withoutWindow = (previous: PreviousStatus | null): PreviousStatus | null =>
+  previous?.apartFromWindow ? { ...previous, phase: previous.apartFromWindow.phase } : previous;
+
+/** While a node is missing, a rollout reports no hold. That must not pass for the start of the rollout. */
+const isWindowStillClosed = ({ record, observed, declared }: VerdictInput): boolean =>
+  record !== null &&
+  declared.kind === 'document' &&
+  maintenanceWindowHold({ desired: declared.desired, record, now: observed.now }, '') !== null;
+
+/** The verdict on a cluster that nothing holds. */
+function unheldVerdict(
+  input: VerdictInput,
+  previous: PreviousStatus | null,
+  problems: readonly HealthProblem[],
+): ClusterVerdict {
+  const { plan, record } = input;
   // A Ready cluster stays Ready if its steps are only throttled.
   const isDeferred = ({ problem }: VerdictInput['failed'][number]): boolean =>
     previous?.phase === 'Ready' && problem.kind === 'throttled';

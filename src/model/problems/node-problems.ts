@@ -2,6 +2,7 @@ import { stepsOrText } from '../diagnosis.ts';
 import { isSwarmWideHold } from '../hold.ts';
 import { formatUtcTime, fromIsoTime } from '../iso-time.ts';
 import { DOCUMENT_MISSING, pendingDeletionMessage } from '../status/pending-deletion.ts';
+import { judgedPhaseOf } from '../status/scheduled-changes.ts';
 import type { ClusterStatus, Phase } from '../status/status.ts';
 import type { ProblemReason } from './catalog.ts';
 import { type ClusterProblem, clusterProblem } from './cluster-problem.ts';
@@ -102,12 +103,13 @@ function phaseProblem(
   nodes: readonly ClusterProblem[],
   faults: readonly ClusterProblem[],
 ): readonly ClusterProblem[] {
-  const { phase, conditions, holds } = status;
-  if (phase === 'Degraded') {
-    const isOfFaults = conditions.some(({ type, reason }) => type === 'Ready' && reason === 'Unreached');
+  const { conditions, holds, apartFromWindow } = status;
+  if (judgedPhaseOf(status) === 'Degraded') {
+    const isOfFaults = (apartFromWindow ?? conditions.find(({ type }) => type === 'Ready'))?.reason === 'Unreached';
     const explainedBy = (isOfFaults ? faults : nodes)[0]?.id;
     const isSummary = isOfFaults && explainedBy !== undefined;
-    return [clusterProblem(phase, { ...ofPhase(phase, status), explainedBy, isSummary })];
+    const described = ofPhase('Degraded', status, apartFromWindow?.because);
+    return [clusterProblem('Degraded', { ...described, explainedBy, isSummary })];
   }
   // A cluster that was never ready has no hold when a step is refused, or when its spec is invalid.
   const stalled = conditions.find(({ type, status }) => type === 'Stalled' && status === 'True');

@@ -103,7 +103,8 @@ function shortfallProblem(
   const isOverdue = downtime === 'overdue';
   // A new proxy may take minutes to pull its image. If it never starts, its routes report that.
   const isNewProxy = name === PROXY_SERVICE && status.routes?.every(({ state }) => state === 'Pending');
-  if ((stack?.state === 'Deploying' || update === 'updating' || isNewProxy) && !cause && !isOverdue) {
+  const isMoved = stack?.isMoving && running > 0;
+  if ((stack?.state === 'Deploying' || update === 'updating' || isNewProxy || isMoved) && !cause && !isOverdue) {
     const updating = described(`service ${name} is being updated`, count);
     return [clusterProblem('ServiceUpdating', { ...tasksOf(name), ...updating, isSummary: stack !== undefined })];
   }
@@ -204,7 +205,7 @@ function stackProblem(
     source: 'stack',
     subject,
     ...described(
-      `stack ${name} ${isWithdrawal({ reason, subject }, status) ? 'has a failed release' : stateText}`,
+      `stack ${name} ${isWithdrawal({ reason, subject }, status) ? 'has a failed release' : stack.isMoving ? 'is moving to other nodes' : stateText}`,
       because,
     ),
     ...(cause && { cause, details, nextSteps }),
@@ -214,5 +215,6 @@ function stackProblem(
     ...((failedInWatch(status, stack) || isRolledBackBySkep) && { isNews: true, isOverdue: true }),
     notification: { reason: STACKS_NOT_READY, text: `stack ${name}: ${withFirstCause(status, stack)}` },
   });
-  return [explanation?.severity === 'progress' ? { ...problem, severity: 'progress' } : problem];
+  const isProgress = explanation ? explanation.severity === 'progress' : stack.isMoving;
+  return [isProgress ? { ...problem, severity: 'progress' } : problem];
 }

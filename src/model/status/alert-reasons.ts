@@ -49,8 +49,8 @@ export function alertReasonsOf(status: ClusterStatus, problems = problemsOf(stat
   for (const problem of [...problems].sort((a, b) => rankOf(a) - rankOf(b))) {
     const { reason, text } = notificationOf(problem);
     const isListed = problem.source === 'hold' || problem.source === 'cluster' || RELEASED_REASONS.includes(reason);
-    if (isListed && alertPolicyOf(problem) !== 'never' && appliesTo(status, problem) && !reasons.has(reason))
-      reasons.set(reason, text);
+    const notifies = alertPolicyOf(problem) !== 'never' && problem.severity !== 'progress';
+    if (isListed && notifies && appliesTo(status, problem) && !reasons.has(reason)) reasons.set(reason, text);
   }
   return [...reasons].map(([reason, because]) => ({ reason, because }));
 }

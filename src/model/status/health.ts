@@ -1,6 +1,7 @@
 import { affectsHealth } from '../problems/catalog.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
 import { problemsOf, type WorkloadInputs, workloadProblemsOf } from '../problems/collect.ts';
+import { judgedPhaseOf } from './scheduled-changes.ts';
 import type { ClusterStatus } from './status.ts';
 
 /** The phase and the `Ready` condition describe nodes only. The `Healthy` condition adds this view of the problems. */
@@ -48,12 +49,14 @@ export const managesWorkloads = (phase: ClusterStatus['phase']): boolean =>
  * so it gets only the errors of workloads and hosts, and the problems that are worse than the phase suggests.
  */
 export function headlineProblemOf(status: ClusterStatus, problems = problemsOf(status)): HealthProblem | undefined {
-  const { phase } = status;
+  const phase = judgedPhaseOf(status);
   if (!managesWorkloads(phase)) return undefined;
   const isChanging = phase === 'Creating' || phase === 'Updating';
   return problems.find((problem) => {
     const { severity, source } = problem;
-    if (severity === 'advice' || source === 'cluster' || isExpectedState(problem)) return false;
+    // The phase Held does not show that the cluster is degraded.
+    if (source === 'cluster') return phase !== status.phase;
+    if (severity === 'advice' || isExpectedState(problem)) return false;
     if (source === 'hold' || source === 'node' || source === 'network')
       return severity === 'error' && phase !== 'Degraded';
     return phase === 'Ready' || severity === 'error' || (severity === 'warning' && isChanging);

@@ -15,6 +15,7 @@ export const holdSchema = z.strictObject({
   what: z.string().describe('What is held'),
   why: z.string().describe('Human-readable reason'),
   since: time('When the hold started'),
+  opensAt: time('For OutsideWindow: when the next window opens; if absent: never, or another hold').optional(),
   release: z.string().describe('The command, edit or event that clears the hold'),
   nextSteps: nextStepsSchema,
   change: z

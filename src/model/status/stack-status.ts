@@ -71,6 +71,10 @@ export const stackStatusSchema = z.strictObject({
     .optional()
     .describe('The last rollback request that was handled; if absent: none'),
   jobs: z.array(jobRunStatusSchema).optional().describe('The runs of its one-shot jobs; if absent: it has none'),
+  isMoving: z
+    .literal(true)
+    .optional()
+    .describe('Present only if it is Degraded because a rollout moves its tasks, for at most health.unhealthyAfter'),
   lateFailure: z
     .string()
     .optional()

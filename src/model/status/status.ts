@@ -125,6 +125,14 @@ const clusterStatus = z.strictObject({
     .describe('Present only if the phase is Deleted because of skep release: the swarm still runs'),
   conditions: z.array(condition).describe('Machine-readable cluster state: see kstatus'),
   holds: z.array(holdSchema).describe('Steps that are blocked until an operator confirms or something changes'),
+  apartFromWindow: z
+    .strictObject({
+      phase: z.enum(PHASES).describe('The phase if the changes that wait were not declared'),
+      reason: z.string().describe('The reason that the condition Ready would have'),
+      because: z.string().describe('Its message'),
+    })
+    .optional()
+    .describe('Present only if the phase is Held, and every hold waits for a future maintenance window'),
   warnings: z.array(z.string()).describe('Spec settings that are valid but discouraged'),
   notices: z.array(noticeSchema).optional().describe('Potential problems; absent if there are none'),
   alerts: z

@@ -20,7 +20,10 @@ type RouteTarget = Pick<RouteStatus, 'host' | 'path' | 'service' | 'port' | 'str
 
 /** With `Deployed`, `commit` and `push` identify the stacks whose hash cannot be computed here. */
 export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
-  /** `Deployed`: both `Ready` and `StacksReady`, every HTTP check passes, and no service of a stack is in a crash loop. */
+  /**
+   * `Deployed`: both `Ready` and `StacksReady`, every HTTP check passes, and no service of a stack is in a crash loop. It
+   * ignores a change that waits for its maintenance window, and a check that a stop has taken down.
+   */
   readonly for: 'Ready' | 'StacksReady' | 'Deployed' | 'Deleted';
   /** The hash of the spec to wait for. If null, the version in the status. */
   readonly specHash: string | null;
@@ -132,7 +135,9 @@ function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResu
   const otherVersion = file && evaluateVersion(file, target);
   if (otherVersion) return otherVersion;
   const stacks = evaluateStacks(file, target);
-  const results = isClusterAwaited(file, target) ? [evaluateReady(file, target.specHash), stacks] : [stacks];
+  const results = isClusterAwaited(file, target)
+    ? [evaluateReady(withoutWindow(file), target.specHash), stacks]
+    : [stacks];
   const result = results.find(({ kind }) => kind === 'failed') ?? results.find(({ kind }) => kind === 'waiting');
   const route = unreadyRouteOf(file?.status.routes);
   const checks = file?.status.httpChecks?.filter((one) => !isBehindPendingRoute(one, file.status.routes));
@@ -147,6 +152,16 @@ function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResu
   // Between two crashes, all tasks are running and the stack is healthy.
   const failing = crashLoopsOf(file.status).find(({ stack }) => file.status.stacks?.some(({ name }) => name === stack));
   return failing ? waiting(`service ${failing.name} is failing: ${failing.cause?.message}`) : { kind: 'done' };
+}
+
+/** The status as if the changes that wait for a future maintenance window were not declared. */
+function withoutWindow(file: StatusFile | null): StatusFile | null {
+  if (!file?.status.apartFromWindow) return file;
+  const { phase, because } = file.status.apartFromWindow;
+  const conditions = file.status.conditions.map((one) =>
+    one.type === 'Ready' && phase === 'Ready' ? { ...one, status: 'True' as const } : one,
+  );
+  return { ...file, status: { ...file.status, phase, because, summary: because, conditions } };
 }
 
 const isClusterAwaited = (file: StatusFile | null, { only }: WaitTarget): boolean =>
@@ -179,7 +194,7 @@ function evaluateStacks(
   if (file === null) return waiting('there is no status yet');
   const { status } = file;
   if (status.observedSpecHash !== (specHash ?? status.specHash)) {
-    const result = evaluateReady(file, specHash);
+    const result = evaluateReady(withoutWindow(file), specHash);
     // The controller deploys stacks although a network fault stalls the cluster.
     const hasNetworkFault = status.conditions.some(({ type, reason }) => type === 'Stalled' && reason === 'Unreached');
     return only && hasNetworkFault && result.kind === 'failed' ? waiting('this version is not applied yet') : result;

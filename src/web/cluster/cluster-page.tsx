@@ -180,7 +180,10 @@ const MAX_NAMED_SERVICES = 2;
 const Headline = ({ status, hasProblems }: { readonly status: ClusterStatus; readonly hasProblems: boolean }) => {
   // The Ready phase covers only nodes.
   const isBrief = status.phase === 'Ready' && status.servicesBelowStrength.length <= MAX_NAMED_SERVICES;
-  const lead = describeLostQuorum(status) ?? (isBrief ? describeServiceImpact(status) : null);
+  // The hold of a maintenance window says nothing about a missing node.
+  const masked =
+    status.apartFromWindow?.phase === 'Degraded' ? capitalizeSentence(status.apartFromWindow.because) : null;
+  const lead = describeLostQuorum(status) ?? (isBrief ? describeServiceImpact(status) : masked);
   const isListed = status.phase === 'Ready' && hasProblems;
   const isSaidElsewhere = status.holds.length > 0 || status.deletesAt || isRolloutProgressing(status);
   const isProblem = status.phase === 'Ready' && headlineProblemOf(status) !== undefined;

@@ -6,7 +6,7 @@ import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { withdrawnServicesOf } from '../../model/status/withdrawn-services.ts';
 import { canRollBack } from '../../report/releases.ts';
 import { isSameImage, type ServiceRow, serviceCellsOf } from '../../report/services.ts';
-import { type ShownStack, shownStacksOf } from '../../report/stacks.ts';
+import { type ShownStack, shownStacksOf, stateLabelOf } from '../../report/stacks.ts';
 import { bySeverity } from '../../report/words.ts';
 import { capitalizeSentence } from '../hold-card.tsx';
 import { matchFilter } from '../search.ts';
@@ -127,7 +127,7 @@ function matchesFilter({ name, stack, health, image }: ServiceRow, { nodes }: Cl
 export function stackStateOf(stack: ShownStack): StateProps {
   const { sign, tone, state } = stack;
   const isWithdrawn = state === 'RolledBack' && withdrawnServicesOf(stack).length > 0;
-  return { sign, tone, label: sign === '?' ? 'Unknown' : isWithdrawn ? 'ReleaseFailed' : state };
+  return { sign, tone, label: sign === '?' ? 'Unknown' : isWithdrawn ? 'ReleaseFailed' : stateLabelOf(stack) };
 }
 
 interface StacksProps {

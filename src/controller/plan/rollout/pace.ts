@@ -2,7 +2,7 @@ import { SKEP } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
 import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
-import { formatUtcTime } from '../../../model/iso-time.ts';
+import { formatUtcTime, isoTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { windowAt } from '../../../model/policy/maintenance.ts';
 import type { ClusterRecord, Intent, Rollout } from '../../../model/record.ts';
@@ -245,6 +245,8 @@ export function gateOf(situation: Situation, input: GateInput): RolloutGate {
   if (health.transition !== null) return { open: false };
   const agentHold = oldAgentHold(situation);
   if (agentHold) return { open: false, hold: agentHold };
+  const windowHold = input.isAsked ? null : maintenanceWindowHold(situation, `replace outdated nodes of ${pool.name}`);
+  if (windowHold && isBetweenWindows(situation, rollout)) return { open: false, hold: windowHold };
   if (network && 'reason' in network) return { open: false, hold: network };
   if (isRolloutForced(record)) return network ? { open: false, wait: network } : { open: true };
   if (health.regression !== null) return regressionGate(situation, input, rollout, health.regression);
@@ -257,16 +259,29 @@ export function gateOf(situation: Situation, input: GateInput): RolloutGate {
     const isWindowOpenThen = maintenanceWindowHold({ ...situation, now: settledAt }, '') === null;
     return { ...waitFor(description, settledAt - now), mayPrepare: isWindowOpenThen && !input.isCanaryNewest };
   }
-  if (input.isAsked) return { open: true };
-  const windowHold = maintenanceWindowHold(situation, `replace outdated nodes of ${pool.name}`);
   return windowHold ? { open: false, hold: windowHold } : { open: true };
+}
+
+/** A replacement that starts at the end of a window has finished, and has shown its effects, within this time. */
+const WINDOW_OVERRUN_MS = 3_600_000;
+
+/**
+ * Whether the rollout has had no window for so long that it cannot have caused its present state. A fault then is no
+ * failure of the rollout, which checks the cluster's health again when the next window opens.
+ */
+function isBetweenWindows({ desired, now }: Situation, { since }: Rollout): boolean {
+  const { open, changesAt } = windowAt(desired.maintenance, since - WINDOW_OVERRUN_MS);
+  return !open && changesAt !== null && changesAt > now;
 }
 
 /**
  * The hold on `action` outside the maintenance windows. Null if disruptive work may start now, because a window is open
  * or an operator ran `skep rollout --now`.
  */
-export function maintenanceWindowHold({ desired, record, now }: Situation, action: string): Hold | null {
+export function maintenanceWindowHold(
+  { desired, record, now }: Pick<Situation, 'desired' | 'record' | 'now'>,
+  action: string,
+): Hold | null {
   if (isRolloutForced(record)) return null;
   const { open, changesAt } = windowAt(desired.maintenance, now);
   if (open) return null;
@@ -276,6 +291,7 @@ export function maintenanceWindowHold({ desired, record, now }: Situation, actio
     reason: 'OutsideWindow',
     what: action,
     why: `no maintenance window is open; ${nextWindow}`,
+    ...(changesAt !== null && { opensAt: isoTime(changesAt) }),
     ...clearedBy(commandStep('a window opens, or ', SKEP.rolloutNow(record.cluster))),
     ask: 'rollout',
   };

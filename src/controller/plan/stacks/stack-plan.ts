@@ -17,7 +17,7 @@ import type { LiveSituation, Situation } from '../situation.ts';
 /** The plan for one stack. A null `nextRecord` is removed from the record, and an omitted one is left unchanged. */
 export interface StackPlan
   extends Diagnosis,
-    Pick<StackState, 'lastHealthy' | 'rollback' | 'rollbackTargets' | 'lateFailure' | 'isRetryable'> {
+    Pick<StackState, 'lastHealthy' | 'rollback' | 'rollbackTargets' | 'lateFailure' | 'isRetryable' | 'awaitsTasks'> {
   /** The deployment waits for a listing of the backup repository. */
   readonly needsListing?: true;
   readonly state: StackState['state'] | null;

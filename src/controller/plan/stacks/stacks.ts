@@ -78,6 +78,10 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
     const optionalFields = {
       ...(deployment && { deployment }),
       ...(plan.isRetryable && ({ isRetryable: true } as const)),
+      ...(state === 'Degraded' &&
+        plan.awaitsTasks &&
+        !plan.outage &&
+        !plan.isUndecided && { awaitsTasks: plan.awaitsTasks }),
       ...(change && { change }),
       ...(plan.alternativeChange && { alternativeChange: plan.alternativeChange }),
       ...(state === 'Held' && plan.dataHold && { dataHold: plan.dataHold }),

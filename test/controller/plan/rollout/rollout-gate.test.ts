@@ -38,6 +38,7 @@ const waits = (what: RegExp, recheckMs = 1_000) => ({
 });
 /** Opens at 4 in the morning UTC for an hour; START is a quarter past 22. */
 const NIGHTLY = { maintenance: { windows: [{ start: '0 4 * * *', duration: '1h' }] } };
+const JUST_CLOSED = { maintenance: { timeZone: 'UTC', windows: [{ start: '0 21 * * *', duration: '1h' }] } };
 const NEVER = { timeZone: 'UTC', windows: [{ start: '0 0 30 2 *', durationMs: 1 }] };
 
 describe('the next node of a rollout', () => {
@@ -127,7 +128,13 @@ describe('the next node of a rollout', () => {
     const rollout = since('well', 9);
     expect(gate({ rollout })).toMatchObject({ mayPrepare: true });
     expect(gate({ rollout, isCanaryNewest: true })).toMatchObject({ mayPrepare: false });
-    expect(gate({ rollout }, NIGHTLY)).toMatchObject({ mayPrepare: false });
+    expect(gate({ rollout }, JUST_CLOSED)).toMatchObject({ mayPrepare: false });
+  });
+
+  it('is held for a regression that follows a window, and only for the window if one begins much later', () => {
+    const dipped = { rollout: since('dipped', 600), regression: 'service web has 0 of 1 tasks running' };
+    expect(gate(dipped, JUST_CLOSED)).toMatchObject({ hold: { reason: 'ReplacementHeld' } });
+    expect(gate(dipped, NIGHTLY)).toMatchObject({ hold: { reason: 'OutsideWindow' } });
   });
 
   it('is rechecked at least hourly, however long the settle period is', () => {

@@ -105,7 +105,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     const recheckMs = updateRecheckMs(longRunning, stackRecord.at) ?? recheckAfter(elapsedMs);
     if (!isCleanedUp(stackRecord)) return { ...untilTimeout(healthProblem, elapsedMs, stack), recheckMs };
     if (!longRunning.some(({ deployment }) => deployment?.givenUp))
-      return { state: 'Degraded', ...healthProblem, recheckMs };
+      return { state: 'Degraded', ...healthProblem, recheckMs, awaitsTasks: true };
     const retry = commandStep('', SKEP.retry(situation.record.cluster, `stack/${observed.name}`), ' starts them');
     return { state: 'Degraded', ...withNextSteps(healthProblem, retry), recheckMs, isRetryable: true };
   }
