@@ -3,6 +3,7 @@ import { isShippedImage } from '../../../../src/model/shipped-images.ts';
 import type { StackState } from '../../../../src/model/stack.ts';
 import { reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
 import { type About, countersOf } from '../about.ts';
+import { lacksDnsIn, stopsIn } from './intentions.ts';
 
 const ever = (least: number, check: (stack: StackState) => unknown): About[string] => ({
   least,
@@ -64,6 +65,26 @@ const ABOUT: About = {
       reconcileEntriesOf(trace).some(
         ({ observed: { swarm } }) =>
           swarm.ok && swarm.value?.services.some(({ deployment }) => deployment?.recycling?.isPaused),
+      ),
+  },
+  'a release is undone beside a domain without DNS': {
+    least: 10,
+    isIn: ({ trace }) =>
+      reconcileEntriesOf(trace).some(
+        ({ plan, worlds }) => plan.stacks?.[0]?.rollback && lacksDnsIn(worlds?.after ?? null),
+      ),
+  },
+  'a site is stopped on purpose': { least: 10, isIn: ({ trace }) => stopsIn(trace).length > 0 },
+  'a site shows a maintenance page': {
+    least: 10,
+    isIn: ({ trace }) =>
+      reconcileEntriesOf(trace).some(({ observed }) => observed.httpChecks?.some((one) => one.responseStatus === 503)),
+  },
+  'a stack is deployed while an upgrade waits for its window': {
+    least: 10,
+    isIn: ({ trace }) =>
+      reconcileEntriesOf(trace).some(
+        ({ plan }) => plan.holds[0]?.reason === 'OutsideWindow' && plan.stacks?.[0]?.state === 'Deploying',
       ),
   },
   'a rollback is held': ever(5, ({ rollback, state }) => rollback && state === 'Held'),

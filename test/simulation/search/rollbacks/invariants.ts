@@ -8,6 +8,7 @@ import { siteStatusIn } from '../../../../src/simulation/stacks/site.ts';
 import { changesOf, type Invariant, reconcileEntriesOf, type TracedChange } from '../../../../src/simulation/trace.ts';
 import { hasTag, isBad, NEVER_HEALTHY_TAGS, SITE } from './application.ts';
 import { INCIDENT_INVARIANTS, outsideFaultMs } from './incidents.ts';
+import { INTENTION_INVARIANTS } from './intentions.ts';
 import { WITHDRAWAL_INVARIANTS } from './withdrawals.ts';
 
 const shopIn = (world: World | null) => world?.record?.deployments?.shop;
@@ -162,5 +163,6 @@ export const ROLLBACK_INVARIANTS = {
   R5: { rule: 'skep never stops a healthy start-first task for a version that has not been healthy', check: R5 },
   R6: { rule: 'a node has the built image of each of its tasks', check: R6 },
   ...INCIDENT_INVARIANTS,
+  ...INTENTION_INVARIANTS,
   ...WITHDRAWAL_INVARIANTS,
 } satisfies Record<string, { readonly rule: string; readonly check: Invariant }>;

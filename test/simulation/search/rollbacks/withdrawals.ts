@@ -56,6 +56,8 @@ const I3: Invariant = (trace) =>
     const wasServing = runningTasksOf(before, previous).filter((task) => matchesServiceSpec(task, previous));
     if (!entry || !later?.worlds || !hasTag(service.image, 'fails') || wasServing.length !== previous.replicas)
       return [];
+    // The plan knows that a stopped version does not return, but the files alone do not show it.
+    if (previous.replicas === 0) return [];
     const isDisturbed =
       actsIn(trace, 0, later.at).some(({ action = '' }) => action.startsWith('cut')) ||
       actsIn(trace, at - OUTCOME_MS / 2, later.at).some(
