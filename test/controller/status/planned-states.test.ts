@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { type MachineId, perKind } from '../../../src/model/ids.ts';
-import { noFindings } from '../../../src/model/network.ts';
 import { indexRowOf } from '../../../src/model/status/index-row.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
 import { updateAlerts } from '../../../src/notify/tracked-alerts.ts';
@@ -73,7 +72,7 @@ function breakNetwork({ sim, worker }: Cluster): void {
   const faults = [aFault('PacketsLost', [worker()])];
   const observe: Provider['infrastructure']['observe'] = async (...args) => {
     const seen = await provider.infrastructure.observe(...args);
-    return seen.ok ? ok({ ...seen.value, network: { ...noFindings(), asked: [], faults } as never }) : seen;
+    return seen.ok ? ok({ ...seen.value, network: { asked: [], faults } }) : seen;
   };
   sim.ports.providers = perKind(() => ({ ...provider, infrastructure: { ...provider.infrastructure, observe } }));
 }

@@ -132,9 +132,9 @@ describe('the next node of a rollout', () => {
   });
 
   it('is held for a regression that follows a window, and only for the window if one begins much later', () => {
-    const dipped = { rollout: since('dipped', 600), regression: 'service web has 0 of 1 tasks running' };
-    expect(gate(dipped, JUST_CLOSED)).toMatchObject({ hold: { reason: 'ReplacementHeld' } });
-    expect(gate(dipped, NIGHTLY)).toMatchObject({ hold: { reason: 'OutsideWindow' } });
+    const weak = { rollout: since('dipped', MINUTES_5), health: dipped };
+    expect(gate(weak, JUST_CLOSED)).toMatchObject({ hold: { reason: 'ReplacementHeld' } });
+    expect(gate(weak, NIGHTLY)).toMatchObject({ hold: { reason: 'OutsideWindow' } });
   });
 
   it('is rechecked at least hourly, however long the settle period is', () => {

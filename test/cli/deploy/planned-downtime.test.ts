@@ -1,0 +1,49 @@
+import { describe, expect, it } from 'vitest';
+import { SITE_STATUS_LABEL } from '../../../src/simulation/stacks/site.ts';
+import { withSites } from '../../controller/sites/routed-shop.ts';
+import { specOf } from '../support/compose-project.ts';
+import { aTeam, composeWith } from '../support/team.ts';
+
+const compose = (web = '') =>
+  `${composeWith(1, web)}  nginx:\n    image: nginx:1\n    depends_on: [web]\n  admin:\n    image: admin:1\n`;
+
+async function aShop() {
+  const https = '  https: {acme: {email: ops@shop.test}}\n';
+  const team = await aTeam({ 'compose.yaml': compose(), 'clusters/demo.yaml': specOf('demo') + https });
+  withSites(team.sim);
+  const routes = ['web', 'nginx', 'admin'].map((service) => `${service}.test=${service}:80`);
+  const first = await team.ana.deploy({ routes });
+  expect(first.code, first.output).toBe(0);
+  return (web: string) => {
+    team.ana.write({ 'compose.yaml': compose(web) });
+    return team.ana.deploy({ buildMode: 'none' });
+  };
+}
+
+describe('skep deploy', () => {
+  it('names the sites that a stop takes down, exits with 0, and promises no return when they start again', async () => {
+    const release = await aShop();
+    const stop = await release('    deploy: {replicas: 0}\n');
+    expect(stop.code, stop.output).toBe(0);
+    for (const line of [
+      'https://web.test/ goes down, because web stops',
+      'https://nginx.test/ may go down, because nginx depends on web',
+      'https://admin.test/ goes down if it needs web',
+      'https://web.test/ is down',
+    ])
+      expect(stop.output).toContain(line);
+    const start = await release('');
+    expect(start).toMatchObject({ code: 0, output: expect.stringMatching(/web: .*a failed release stays down/) });
+    expect(start.output).not.toContain('Stops:');
+  });
+
+  it('exits with 1 for a maintenance page, and says that the release runs', async () => {
+    const release = await aShop();
+    const page = `    environment: {MAINTENANCE: "1"}\n    deploy: {labels: {${SITE_STATUS_LABEL}: "503"}}\n`;
+    expect(await release(page)).toMatchObject({
+      code: 1,
+      output: expect.stringMatching(/Stack shop runs this release, .*status 503, which may be a maintenance page/),
+    });
+    expect(await release('')).toMatchObject({ code: 0 });
+  });
+});
