@@ -9,7 +9,7 @@ import { serializeStackFile } from '../../../src/compose/stack-file.ts';
 import { type StackDeclaration, stacksSchema } from '../../../src/model/cluster-spec/stacks-schema.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 
-const VERSIONS = ['0.8', '0.9', '0.10', '0.11'];
+const VERSIONS = ['0.8', '0.9', '0.10', '0.11', '0.12'];
 const fixtureOf = (version: string): string => new URL(`../../fixtures/v${version}/projects`, import.meta.url).pathname;
 const read = (version: string, name: string): string => readFileSync(join(fixtureOf(version), name), 'utf8');
 
@@ -17,6 +17,7 @@ const read = (version: string, name: string): string => readFileSync(join(fixtur
  * Projects, their entries, and what each version translated them to. Any difference restarts users' services at an
  * upgrade. The entries of 0.8 have no edition. Those of 0.9 have edition 2, and use the projects of 0.8 too.
  * That of 0.10 adds `imageChecks` and `plainFiles`. That of 0.11 has health checks with Docker's default interval.
+ * That of 0.12 has both answers about plain files, a profile, and a service without replicas.
  */
 export const EARLIER_PROJECTS = VERSIONS.flatMap((version) =>
   stacksSchema

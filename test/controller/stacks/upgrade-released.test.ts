@@ -55,7 +55,7 @@ async function anUpgradedController(path: string) {
   return { home, clock, sim, stored, expectUnchanged };
 }
 
-describe.each(['0.10', '0.11'])('a released stack of skep %s, with a database and secrets', (version) => {
+describe.each(['0.10', '0.11', '0.12'])('a released stack of skep %s, with a database and secrets', (version) => {
   it('restarts nothing at the upgrade, and keeps its release', async () => {
     const { sim, stored, expectUnchanged } = await anUpgradedController(`v${version}/released-stack`);
     await expectUnchanged(stored);
