@@ -35,6 +35,21 @@ create_incoming() {
   mkdir -p "$coming"
 }
 
+# Before 0.20, restic replaces a changed file that has several hard links, but writes only the changed parts, so the rest
+# is zeros. This leaves each file only the name that restic visits first. restic updates it in place, and links it again.
+unlink_other_names() {
+  find "$1" -type f -links +1 -print0 >"$TMPDIR/links" || return
+  [ -s "$TMPDIR/links" ] || return 0
+  # In restic's order, a slash sorts before any other character.
+  tr '/\001' '\001/' <"$TMPDIR/links" | LC_ALL=C sort -z | tr '/\001' '\001/' >"$TMPDIR/names"
+  xargs -0 stat -c %i <"$TMPDIR/names" | awk '{ print seen[$1]++ }' >"$TMPDIR/ranks"
+  # shellcheck disable=SC2016 # expanded by the inner shell
+  xargs -0 sh -c 'for name; do read -r rank <&3; [ "$rank" = 0 ] || printf "%s\0" "$name"; done' sh <"$TMPDIR/names" 3<"$TMPDIR/ranks" |
+    xargs -0 rm -f
+  find "$1" -type f -links +1 >"$TMPDIR/links" || return
+  [ ! -s "$TMPDIR/links" ] || fail 'could not remove the hard links of the previous download'
+}
+
 download() {
   local marker="$coming$1/.skep_copying" overwrite=always
   [ -d "$coming" ] || create_incoming "$1" || return
@@ -44,10 +59,12 @@ download() {
     overwrite=if-changed
     find "$coming$1" -type f -newer "$marker" -exec touch -d @0 {} + || return
   fi
+  [ ! -d "$coming$1" ] || unlink_other_names "$coming$1" || return
   open_repository
   progress 'downloading the files'
+  # Reading the files back would add to the downtime, so only the rounds before the stop verify them.
   # shellcheck disable=SC2086 # empty or one flag
-  restic_read $no_lock restore "$SKEP_SNAPSHOT" --target "$coming" --include "$1" --delete --overwrite $overwrite >/dev/null &&
+  restic_read $no_lock restore "$SKEP_SNAPSHOT" --target "$coming" --include "$1" --delete --overwrite $overwrite ${SKEP_IS_AHEAD:+--verify} >/dev/null &&
     sync -f "$coming" && echo "$SKEP_SNAPSHOT whole" >"$coming/.skep_of"
 }
 

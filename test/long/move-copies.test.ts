@@ -112,4 +112,35 @@ describe('the copies of a move', () => {
     expect(await harness.work('sharer', undo)).toMatchObject({ problem: null });
     expect(await inVolume('db', 'ls -A')).toBe('restored');
   });
+
+  it('deliver hard-linked files that change between the rounds intact, and still linked', async () => {
+    await harness.docker('volume', 'create', 'links');
+    const ofLinks = { sources: ['links'] };
+    const inVolume = (script: string) =>
+      harness.docker('run', '--rm', '-v', 'links:/data', '-w', '/data', RESTIC_IMAGE, 'sh', '-ec', script);
+    const describeFiles = () =>
+      inVolume(`for name in grows/* grows.link split* same*; do sha256sum "$name"; stat -c %h "$name"; done`);
+    async function copyAhead(round: 'first' | 'again'): Promise<void> {
+      const copied = await harness.work('links', { ...copy(round), ...ofLinks });
+      const { isOfMove: _, ...download } = receive(copied);
+      const action = { ...(round === 'first' ? download : receive(copied)), ...ofLinks, isAhead: true } as const;
+      // A move's download first takes the original out of the volume, so it is hidden meanwhile.
+      await inVolume('mkdir lost+found; mv grows* split* same* lost+found');
+      expect(await harness.work('links', action)).toEqual({ problem: null });
+      await inVolume('mv lost+found/* .; rmdir lost+found');
+    }
+    await inVolume(`mkdir grows; for name in grows/file split same; do head -c 16777216 /dev/urandom >$name; done
+      ln grows/file grows.link; ln grows/file 'grows/two
+lines'; ln split split.link; ln same same.link`);
+    await copyAhead('first');
+    await inVolume('head -c 8192 /dev/urandom >>grows/file');
+    await copyAhead('again');
+    await inVolume('echo more >>grows/file; cp split longer; echo more >>longer; mv longer split');
+    const expected = await describeFiles();
+
+    const final = await harness.work('links', { ...copy('last'), ...ofLinks });
+    await inVolume('rm -r grows* split* same*');
+    expect(await harness.work('links', { ...receive(final), ...ofLinks })).toEqual({ problem: null });
+    expect(await describeFiles()).toBe(expected);
+  });
 });
