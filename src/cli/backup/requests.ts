@@ -13,6 +13,7 @@ import { timeOfDay } from '../../report/time.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { assertClusterKnown, queueIntent } from '../intents/submit-intent.ts';
+import { CONTROLLER_GRACE_MS, followStatus } from '../wait/follow-status.ts';
 import type { WaitFlags } from './wait-flags.ts';
 
 /** Submits backup and restore requests to the controller, and follows them in `status.backupRequests`. */
@@ -22,9 +23,6 @@ export type DataIntentRequest = Omit<IntentRequest, 'reason' | 'until'> & {
   readonly service: string;
 };
 
-const POLL_MS = 250;
-/** How long the controller may be down before the command fails: enough for a restart or a failover. */
-const CONTROLLER_GRACE_MS = 20_000;
 /** How long `--no-wait` waits for the status to list the request, so that a following `skep wait` sees it. */
 const ACKNOWLEDGE_MS = 30_000;
 /** The planner drops a request without a deadline that has not started after this long. */
@@ -65,10 +63,9 @@ export async function submitRequests(
   paths: Paths,
   context: CliContext,
 ): Promise<number> {
-  const { clock, signal } = context;
+  const { clock } = context;
   const until = timeout === undefined ? null : clock.now() + timeout;
   const expiry = formatUtcTime(until ?? clock.now() + QUEUE_LIMIT_MS);
-  const deadline = clock.monotonic() + (wait ? (timeout ?? Number.POSITIVE_INFINITY) : ACKNOWLEDGE_MS);
   const pending = new Map<string, TrackedRequest>();
   for (const dataRequest of requests) {
     const id = await queueIntent(name, { ...dataRequest, reason: null, until }, paths, context);
@@ -85,31 +82,27 @@ export async function submitRequests(
     return EXIT.failure;
   };
   let hasFailed = false;
-  let controllerSeenAt = wait ? clock.monotonic() : Number.NEGATIVE_INFINITY;
-  for (;;) {
-    const file = await readStatus(paths.status, name);
+  const limits = wait
+    ? { timeoutMs: timeout, graceMs: CONTROLLER_GRACE_MS }
+    : { timeoutMs: ACKNOWLEDGE_MS, graceMs: 0 };
+  const { end } = await followStatus({ cluster: name, statusDir: paths.status, ...limits }, context, (file) => {
     for (const [id, tracked] of pending) {
       const outcome = follow(tracked, id, file, context);
       if (outcome !== null) pending.delete(id);
       hasFailed ||= outcome === 'Failed';
     }
-    if (pending.size === 0) return hasFailed ? EXIT.failure : EXIT.success;
-    if (signal.aborted) return detach('Interrupted. Only this command has stopped.');
-    if (await hasController(paths, context)) controllerSeenAt = clock.monotonic();
-    else if (clock.monotonic() - controllerSeenAt >= CONTROLLER_GRACE_MS)
-      return detach(
-        `No controller is running, so nothing proceeds. ${startControllerAdvice(await readController(paths.status))}`,
-      );
-    const isLate = clock.monotonic() >= deadline;
-    if (!wait && (isLate || [...pending.values()].every(({ request }) => request !== null))) {
-      for (const { description } of pending.values())
-        print(context, `${name}: ${description} requested. To follow the progress, run: ${SKEP.status(name)}`);
-      return hasFailed ? EXIT.failure : EXIT.success;
-    }
-    if (isLate)
-      return detach(`Timed out after ${describeDuration(timeout ?? 0)}.`, 'was not seen to start, and has now expired');
-    await clock.sleep(POLL_MS, signal).catch(() => {}); // Interrupted: read the status once more.
-  }
+    return [...pending.values()].every(({ request }) => !wait && request !== null) || undefined;
+  });
+  if (end === 'interrupted') return detach('Interrupted. Only this command has stopped.');
+  if (end === 'noController')
+    return detach(
+      `No controller is running, so nothing proceeds. ${startControllerAdvice(await readController(paths.status))}`,
+    );
+  if (end === 'timeout' && wait)
+    return detach(`Timed out after ${describeDuration(timeout ?? 0)}.`, 'was not seen to start, and has now expired');
+  for (const { description } of pending.values())
+    print(context, `${name}: ${description} requested. To follow the progress, run: ${SKEP.status(name)}`);
+  return hasFailed ? EXIT.failure : EXIT.success;
 }
 
 interface TrackedRequest {

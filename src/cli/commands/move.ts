@@ -39,7 +39,7 @@ export const addMove: AddCommand = ({ register, context, action }) => {
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, service: string, node: string, flags: Flags) => {
-      const [{ withCluster }, { submitIntent }, { mayMove }, { waitForMove }, { servicesInMove }] = await Promise.all([
+      const [{ withCluster }, { queueIntent }, { mayMove }, { waitForMove }, { servicesInMove }] = await Promise.all([
         import('../intents/with-cluster.ts'),
         import('../intents/submit-intent.ts'),
         import('../../controller/plan/moves/may-move.ts'),
@@ -62,7 +62,7 @@ export const addMove: AddCommand = ({ register, context, action }) => {
             },
             context,
           );
-          await submitIntent(name, { ...intent, service: move.service }, paths, context);
+          await queueIntent(name, { ...intent, service: move.service }, paths, context);
           const since = Date.parse(move.askedAt);
           return waitForMove(
             { name, service: move.service, replicas: 1, since, statusDir: paths.status, isCancelled: true },
@@ -104,7 +104,7 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
         printStderr(context, `To cancel: ${SKEP.move(name, service, from)}`);
         const since = context.clock.now();
-        await submitIntent(name, intent, paths, context);
+        await queueIntent(name, intent, paths, context);
         return waitForMove({ name, service, replicas, since, statusDir: paths.status }, context);
       });
     }),

@@ -4,20 +4,17 @@ import type { Paths } from '../../model/paths.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
-import { isAlive, readController, readStatus } from '../../report/status-files.ts';
+import { readController, readStatus } from '../../report/status-files.ts';
 import { timeOfDay } from '../../report/time.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
+import { CONTROLLER_GRACE_MS, followStatus } from '../wait/follow-status.ts';
 import { assertChangeHeld, awaitRelease, submitIntent } from './submit-intent.ts';
 
 /** The two confirmations of a held major version of a database. Each rejects the digest of the other. */
 
 type Stack = NonNullable<ClusterStatus['stacks']>[number];
-
-const POLL_MS = 250;
-/** How long the controller may be down before the command stops waiting: enough for a restart or a failover. */
-const CONTROLLER_GRACE_MS = 20_000;
 
 /** `skep confirm --as-is`. Returns the exit code. */
 export async function confirmAsIs(
@@ -63,7 +60,7 @@ export async function confirmAsIsByChange(
 
 /** `skep confirm --upgrade`. Returns the exit code: 0 only once the stack is healthy with the new files. */
 export async function confirmUpgrade(name: string, digest: string, paths: Paths, context: CliContext): Promise<number> {
-  const { clock, signal } = context;
+  const { clock } = context;
   const held = await findHold(name, digest, 'change', paths);
   await submit(name, digest, paths, context);
   const detach = (reason: string): number => {
@@ -72,9 +69,9 @@ export async function confirmUpgrade(name: string, digest: string, paths: Paths,
   };
   const printed = new Set(resultsIn(held.status));
   let progress = held.stack.because;
-  let controllerSeenAt = clock.monotonic();
-  for (;;) {
-    const status = (await readStatus(paths.status, name))?.status;
+  const following = { cluster: name, statusDir: paths.status, graceMs: CONTROLLER_GRACE_MS };
+  const outcome = await followStatus(following, context, (file) => {
+    const status = file?.status;
     for (const result of resultsIn(status).filter((one) => !printed.has(one))) {
       printed.add(result);
       print(context, printable(result));
@@ -89,15 +86,13 @@ export async function confirmUpgrade(name: string, digest: string, paths: Paths,
       progress = stack.because;
       printStderr(context, `${timeOfDay(clock.now())} ${printable(progress)}`);
     }
-    if (signal.aborted) return detach('Interrupted.');
-    if (status?.holds.some(({ reason }) => reason === 'Paused')) return detach(`${name} is paused.`);
-    if (isAlive(await readController(paths.status), clock.now())) controllerSeenAt = clock.monotonic();
-    else if (clock.monotonic() - controllerSeenAt >= CONTROLLER_GRACE_MS)
-      return detach(
-        `No controller is running, and a database that the upgrade has stopped stays down without one. ${startControllerAdvice(await readController(paths.status))}`,
-      );
-    await clock.sleep(POLL_MS, signal).catch(() => {}); // Interrupted: read the status once more.
-  }
+    return status?.holds.some(({ reason }) => reason === 'Paused') ? detach(`${name} is paused.`) : undefined;
+  });
+  if (outcome.end === 'done') return outcome.value;
+  if (outcome.end === 'interrupted') return detach('Interrupted.');
+  return detach(
+    `No controller is running, and a database that the upgrade has stopped stays down without one. ${startControllerAdvice(await readController(paths.status))}`,
+  );
 }
 
 function reportEnd(name: string, stack: Stack, held: Stack, context: CliContext): number {

@@ -4,12 +4,14 @@ import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { Intent } from '../../model/record.ts';
+import type { StatusFile } from '../../model/status/status.ts';
 import type { IntentRequest } from '../../operations/dialog.ts';
-import { isAlive, readController, readStatus } from '../../report/status-files.ts';
+import { readStatus } from '../../report/status-files.ts';
 import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { operatorOf } from '../operator.ts';
+import { followStatus } from '../wait/follow-status.ts';
 import { warnIfNoController } from '../wait/wait-for.ts';
 import { assertInboxExists } from './expect-inbox.ts';
 import { withInbox } from './with-inbox.ts';
@@ -62,31 +64,24 @@ export async function assertClusterKnown(name: string, { specs, status }: Paths)
 
 /** Rejects a change digest that is no longer held: the operator reviewed an outdated change. */
 export async function assertChangeHeld(name: string, change: string, paths: Paths): Promise<void> {
-  const held = await heldChanges(name, paths);
+  const held = heldChangesIn(await readStatus(paths.status, name));
   if (!held.includes(change))
     throw badInput(`${name} has no held change ${change} (held: ${held.join(', ') || 'none'})`);
 }
 
 /** A reconciliation that has already started does not see the confirmation, and may wait for an unreachable node. */
-const RELEASE_WAIT = { limitMs: 30_000, pollMs: 250 };
+const RELEASE_WAIT_MS = 30_000;
 
 /** Waits until the status no longer shows a confirmed change as held, so that a `skep wait` that follows does not fail on it. */
 export async function awaitRelease(name: string, change: string, paths: Paths, context: CliContext): Promise<void> {
-  const { clock, signal } = context;
-  const deadline = clock.monotonic() + RELEASE_WAIT.limitMs;
-  while (!signal.aborted && (await heldChanges(name, paths)).includes(change)) {
-    if (!isAlive(await readController(paths.status), clock.now())) return;
-    if (clock.monotonic() >= deadline)
-      return printStderr(
-        context,
-        `The change is still held. The confirmation remains queued: see ${SKEP.status(name)}`,
-      );
-    await clock.sleep(RELEASE_WAIT.pollMs, signal).catch(() => {});
-  }
+  const following = { cluster: name, statusDir: paths.status, timeoutMs: RELEASE_WAIT_MS, graceMs: 0 };
+  const { end } = await followStatus(following, context, (file) => !heldChangesIn(file).includes(change) || undefined);
+  if (end === 'timeout')
+    printStderr(context, `The change is still held. The confirmation remains queued: see ${SKEP.status(name)}`);
 }
 
-async function heldChanges(name: string, { status }: Paths): Promise<readonly string[]> {
-  const { holds = [], stacks = [], notices = [] } = (await readStatus(status, name))?.status ?? {};
+function heldChangesIn(file: StatusFile | null): readonly string[] {
+  const { holds = [], stacks = [], notices = [] } = file?.status ?? {};
   return [
     ...[...holds, ...stacks, ...notices].flatMap(({ change }) => change ?? []),
     ...stacks.flatMap(({ alternativeChange }) => alternativeChange ?? []),

@@ -21,11 +21,10 @@ import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { submitIntent } from '../intents/submit-intent.ts';
-import { expectStatus } from '../swarm/open-cluster.ts';
+import { queueIntent } from '../intents/submit-intent.ts';
+import { followStatus } from '../wait/follow-status.ts';
+import { warnIfNoController } from '../wait/wait-for.ts';
 
-/** Status files change at most a few times a second. */
-const POLL_MS = 250;
 /** A request that no controller has accepted by then is dropped, because the data may have changed since the confirmation. */
 const ACCEPT_WITHIN_MS = 120_000;
 
@@ -62,7 +61,7 @@ export async function rerunJob(
     subject: rerunSubjectOf(job),
     change: stack.hash ?? '',
   } as const;
-  const id = await submitIntent(cluster, intent, paths, context);
+  const id = await queueIntent(cluster, intent, paths, context);
   await follow({ cluster, stack: stack.name, job, id, until, timeoutMs }, paths, context);
   print(context, printable(`${cluster}: job ${job} has run again, and completed.`));
   return EXIT.success;
@@ -117,29 +116,35 @@ interface Request {
 /** Resolves when the run has completed. */
 async function follow(request: Request, paths: Paths, context: CliContext): Promise<void> {
   const { cluster, job, id, until, timeoutMs } = request;
-  const { clock, signal } = context;
-  const deadline = clock.monotonic() + timeoutMs;
+  const { clock } = context;
   const failure = (message: string) => new CliError(printable(message));
   let lastProgress = '';
-  for (; !signal.aborted && clock.monotonic() < deadline; await clock.sleep(POLL_MS, signal).catch(() => {})) {
-    const stack = (await expectStatus(cluster, paths)).status.stacks?.find(({ name }) => name === request.stack);
-    const rerun = stack?.jobs?.find(({ name }) => name === job)?.rerun;
-    if (!stack || rerun?.id !== id) {
-      if (lastProgress !== '') throw failure(`The result of ${job} is unknown: see ${SKEP.status(cluster)}`);
-      if (clock.now() <= until) continue;
-      throw failure(`No controller was seen to accept the request for ${job}, and it has now expired.`);
-    }
-    if (rerun.state === 'Completed') return;
-    if (rerun.state === 'Refused') throw failure(`${job} was not run: ${rerun.because}.`);
-    if (rerun.state === 'Failed') throw failure(`${job} failed: ${rerun.because}. See ${SKEP.explain(cluster, job)}`);
-    if (stack.state === 'Held' || stack.state === 'Failed')
-      throw failure(
-        `${job} is still ${rerun.state.toLowerCase()}, and ${stack.name} is ${stack.state}: ${stack.because}`,
-      );
-    if (stack.because !== lastProgress)
-      printStderr(context, `${timeOfDay(clock.now())} ${printable(`${stack.name}  ${stack.because}`)}`);
-    lastProgress = stack.because;
-  }
-  const waited = signal.aborted ? 'yet' : `after ${describeDuration(timeoutMs)}`;
+  const onNoController = () => warnIfNoController(paths.status, context);
+  const { end } = await followStatus(
+    { cluster, statusDir: paths.status, timeoutMs, onNoController },
+    context,
+    (file) => {
+      const stack = file?.status.stacks?.find(({ name }) => name === request.stack);
+      const rerun = stack?.jobs?.find(({ name }) => name === job)?.rerun;
+      if (!stack || rerun?.id !== id) {
+        if (lastProgress !== '') throw failure(`The result of ${job} is unknown: see ${SKEP.status(cluster)}`);
+        if (clock.now() <= until) return undefined;
+        throw failure(`No controller was seen to accept the request for ${job}, and it has now expired.`);
+      }
+      if (rerun.state === 'Completed') return true;
+      if (rerun.state === 'Refused') throw failure(`${job} was not run: ${rerun.because}.`);
+      if (rerun.state === 'Failed') throw failure(`${job} failed: ${rerun.because}. See ${SKEP.explain(cluster, job)}`);
+      if (stack.state === 'Held' || stack.state === 'Failed')
+        throw failure(
+          `${job} is still ${rerun.state.toLowerCase()}, and ${stack.name} is ${stack.state}: ${stack.because}`,
+        );
+      if (stack.because !== lastProgress)
+        printStderr(context, `${timeOfDay(clock.now())} ${printable(`${stack.name}  ${stack.because}`)}`);
+      lastProgress = stack.because;
+      return undefined;
+    },
+  );
+  if (end === 'done') return;
+  const waited = end === 'interrupted' ? 'yet' : `after ${describeDuration(timeoutMs)}`;
   throw failure(`${job} has not completed ${waited}. The request remains. To follow it: ${SKEP.status(cluster)}`);
 }

@@ -18,12 +18,12 @@ import { timeOfDay } from '../../report/time.ts';
 import { commitsToRevert } from '../../spec-files/stack-commits.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { submitIntent } from '../intents/submit-intent.ts';
+import { queueIntent } from '../intents/submit-intent.ts';
 import { expectStatus } from '../swarm/open-cluster.ts';
+import { followStatus } from '../wait/follow-status.ts';
+import { warnIfNoController } from '../wait/wait-for.ts';
 import { assertNotRefused, chooseServices, chooseStack, chooseTarget } from './choose-rollback.ts';
 
-/** Status files change at most a few times a second. */
-const POLL_MS = 250;
 const UNCHECKED = 'Its tasks are healthy. Without a route or HTTP check, skep has not checked that clients reach them.';
 
 export interface RollbackRequest {
@@ -61,7 +61,7 @@ export async function runRollback(request: RollbackRequest, paths: Paths, contex
     ? reviewCancel(request, stack, status, context)
     : review(request, stack, status, context));
   const intent = { kind: 'rollback', reason: null, until: null, change: rollbackRequestOf(stack), ...scope } as const;
-  const id = scope && (await submitIntent(cluster, intent, paths, context));
+  const id = scope && (await queueIntent(cluster, intent, paths, context));
   const { file, stack: result } = await follow(
     request,
     stack,
@@ -163,46 +163,52 @@ async function follow(
   paths: Paths,
   context: CliContext,
 ): Promise<{ readonly file: StatusFile; readonly stack: StackStatus }> {
-  const { clock, signal } = context;
-  const deadline = clock.monotonic() + timeoutMs;
+  const { clock } = context;
   let lastProgress = '';
-  for (; !signal.aborted && clock.monotonic() < deadline; await clock.sleep(POLL_MS, signal).catch(() => {})) {
-    const file = await expectStatus(cluster, paths);
-    const stack = file.status.stacks?.find((other) => other.name === chosen.name);
-    if (stack?.hash !== chosen.hash)
-      throw new CliError(`The files of ${chosen.name} changed, which ends the rollback.`);
-    const { name, state, because, rollback, rollbackRequest: handled } = stack;
-    if (id !== null && handled?.id !== id) {
-      if (lastProgress !== '') throw new CliError(`A later request for ${name} has replaced this one.`);
-      continue;
-    }
-    if (id !== null && handled?.refusal) throw new CliError(printable(`${name} was not changed: ${handled.refusal}`));
-    const isComplete = isCancel ? !rollback && state === 'Healthy' : rollback?.isComplete;
-    // A rollback whose tasks are healthy is complete once its routes' checks have passed.
-    const target = stack.rollbackTargets?.find((one) => one.id === rollback?.to);
-    const unserved = unservedRoutesOf(target, rollback?.services).map(routeUrlOf);
-    const checks = file.status.httpChecks?.filter(({ url }) => !unserved.includes(url));
-    const check = isComplete || (!isCancel && state === 'RolledBack') ? unpassedCheckOf(checks, [stack]) : undefined;
-    if (check?.hasFailed) {
-      const undo = isCancel ? [] : [undoAdvice(cluster, name)];
-      throw new CliError(
-        [`The services of ${name} are running, but ${check.message}`, ...undo].map(printable).join('\n'),
-      );
-    }
-    if (isComplete && !file.status.staleSince && !check) return { file, stack };
-    // While the stack waits for the swarm or for a backup, its status says nothing about the rollback.
-    const hasStarted = lastProgress !== '' || stack.lastHealthy?.at !== chosen.lastHealthy?.at;
-    if (!isCancel && !rollback && hasStarted && state !== 'Waiting')
-      throw new CliError(printable(`${name} was not rolled back: ${stack.notices?.at(-1) ?? because}`));
-    if (!isCancel && !rollback) continue;
-    if (state === 'Held' || state === 'Failed' || (isCancel && (state === 'RolledBack' || rollback)))
-      throw new CliError(printable(`${name} is ${state}: ${because}`));
-    const progress = check?.message ?? because;
-    if (progress !== lastProgress)
-      printStderr(context, `${timeOfDay(clock.now())} ${printable(`${name}  ${progress}`)}`);
-    lastProgress = progress;
-  }
-  const waited = signal.aborted ? 'yet' : `after ${describeDuration(timeoutMs)}`;
+  const onNoController = () => warnIfNoController(paths.status, context);
+  const outcome = await followStatus(
+    { cluster, statusDir: paths.status, timeoutMs, onNoController },
+    context,
+    (file) => {
+      if (file === null) throw new CliError(`${cluster} no longer has a status in ${paths.status}.`, EXIT.badInput);
+      const stack = file.status.stacks?.find((other) => other.name === chosen.name);
+      if (stack?.hash !== chosen.hash)
+        throw new CliError(`The files of ${chosen.name} changed, which ends the rollback.`);
+      const { name, state, because, rollback, rollbackRequest: handled } = stack;
+      if (id !== null && handled?.id !== id) {
+        if (lastProgress !== '') throw new CliError(`A later request for ${name} has replaced this one.`);
+        return undefined;
+      }
+      if (id !== null && handled?.refusal) throw new CliError(printable(`${name} was not changed: ${handled.refusal}`));
+      const isComplete = isCancel ? !rollback && state === 'Healthy' : rollback?.isComplete;
+      // A rollback whose tasks are healthy is complete once its routes' checks have passed.
+      const target = stack.rollbackTargets?.find((one) => one.id === rollback?.to);
+      const unserved = unservedRoutesOf(target, rollback?.services).map(routeUrlOf);
+      const checks = file.status.httpChecks?.filter(({ url }) => !unserved.includes(url));
+      const check = isComplete || (!isCancel && state === 'RolledBack') ? unpassedCheckOf(checks, [stack]) : undefined;
+      if (check?.hasFailed) {
+        const undo = isCancel ? [] : [undoAdvice(cluster, name)];
+        throw new CliError(
+          [`The services of ${name} are running, but ${check.message}`, ...undo].map(printable).join('\n'),
+        );
+      }
+      if (isComplete && !file.status.staleSince && !check) return { file, stack };
+      // While the stack waits for the swarm or for a backup, its status says nothing about the rollback.
+      const hasStarted = lastProgress !== '' || stack.lastHealthy?.at !== chosen.lastHealthy?.at;
+      if (!isCancel && !rollback && hasStarted && state !== 'Waiting')
+        throw new CliError(printable(`${name} was not rolled back: ${stack.notices?.at(-1) ?? because}`));
+      if (!isCancel && !rollback) return undefined;
+      if (state === 'Held' || state === 'Failed' || (isCancel && (state === 'RolledBack' || rollback)))
+        throw new CliError(printable(`${name} is ${state}: ${because}`));
+      const progress = check?.message ?? because;
+      if (progress !== lastProgress)
+        printStderr(context, `${timeOfDay(clock.now())} ${printable(`${name}  ${progress}`)}`);
+      lastProgress = progress;
+      return undefined;
+    },
+  );
+  if (outcome.end === 'done') return outcome.value;
+  const waited = outcome.end === 'interrupted' ? 'yet' : `after ${describeDuration(timeoutMs)}`;
   const subject = `The ${isCancel ? 'deployment' : 'rollback'} of ${chosen.name}`;
   throw new CliError(`${subject} is not complete ${waited}. To follow it: ${SKEP.status(cluster)}`);
 }

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { waitForMove } from '../../../src/cli/wait/wait-for-move.ts';
 import { createCliHarness, NOW } from '../support/cli-context.ts';
-import { aStatus, putStatus } from '../support/status-builder.ts';
+import { aStatus, putController, putStatus } from '../support/status-builder.ts';
 
 it.each([
   ['NotMoved', 0],
@@ -15,3 +15,34 @@ it.each([
   const awaited = { name: 'demo', service: 'db', replicas: 1, since: NOW, statusDir: join(dir, 'status') };
   expect(await waitForMove({ ...awaited, isCancelled: true }, context)).toBe(code);
 });
+
+it.each([
+  ['Away', 'as stopped'],
+  ['Copying', 'as running on w1'],
+] as const)(
+  'reports the death of the controller at once while the move is %s, and fails two minutes later',
+  async (state, text) => {
+    const { dir, context, clock, stderr } = await createCliHarness();
+    const move = {
+      service: 'db',
+      from: 'w1',
+      to: 'w2',
+      state,
+      because: 'working',
+      askedAt: new Date(NOW).toISOString(),
+    };
+    await putStatus(dir, aStatus('demo', { move }));
+    await putController(dir, { role: 'stopped' });
+    // Each poll takes ten seconds.
+    const sleep = vi.fn(() => clock.step(10_000));
+    const printedAt: number[] = [];
+    const write = (line: string): void => {
+      if (line.includes(text)) printedAt.push(clock.now() - NOW);
+      stderr.write(line);
+    };
+    const awaited = { name: 'demo', service: 'db', replicas: 1, since: NOW, statusDir: join(dir, 'status') };
+    const code = await waitForMove(awaited, { ...context, clock: { ...clock, sleep }, stderr: { ...stderr, write } });
+    expect([code, printedAt]).toEqual([1, [0, 120_000]]);
+    expect(stderr.text()).toContain('skep run');
+  },
+);
