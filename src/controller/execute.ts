@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { mapLimit } from '../base/concurrency.ts';
 import type { Failpoint } from '../base/failpoint.ts';
-import { fail, ok, type Result } from '../base/result.ts';
+import { ok, type Result } from '../base/result.ts';
 import { DEFAULT_RESTIC_IMAGE } from '../model/cluster-spec/backups-schema.ts';
 import { needsRepository } from '../model/data/data-work.ts';
 import type { MachineId } from '../model/ids.ts';
@@ -12,6 +12,7 @@ import type { Provider } from '../providers/provider.ts';
 import type { ClusterRef } from '../providers/refs.ts';
 import type { BackupListings } from './backup-listings.ts';
 import type { BackupStores } from './backup-stores.ts';
+import { checkExit } from './check-exit.ts';
 import type { StackDeployer } from './stacks/stacks.ts';
 
 /** Maximum number of concurrent steps. A local engine gains nothing from more (two cores: five starts in 1.1 s). */
@@ -28,8 +29,6 @@ export interface StepResult {
  * after their restart delay.
  */
 const DRAIN_PROPAGATION_MS = 200;
-/** How often a stopped service's container is checked while it delays the service's start. */
-const EXIT_POLL_MS = 1_000;
 
 export interface Effects {
   readonly ref: ClusterRef;
@@ -156,13 +155,9 @@ async function perform(
     }
     case 'place-service': {
       if (!swarm.place) throw new Error('this provider does not support moving services');
-      const { service: id, name, version, afterExitOn } = step;
-      // A machine that does not respond must not keep the service down.
-      const running = afterExitOn && (await provider.data?.runsService?.(ref, afterExitOn, id, signal));
-      if (running?.ok && running.value) {
-        const what = `the previous container of ${name} on ${afterExitOn} has not exited yet`;
-        return fail({ kind: 'throttled', retryAfterMs: EXIT_POLL_MS, what });
-      }
+      const { service: id, version } = step;
+      const exit = await checkExit(step, provider, { ...ref, manager }, clock, signal);
+      if (!exit.ok) return exit;
       return swarm.place(ref, manager, { id, version }, step.to, signal);
     }
     case 'restart-service':

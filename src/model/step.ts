@@ -119,6 +119,8 @@ export type Step = { readonly why: string } & (
       readonly to: Placement;
       /** The update waits while this machine still runs a container of the service. */
       readonly afterExitOn?: MachineId;
+      /** With `afterExitOn`: when skep stopped the service, if the record has that. */
+      readonly stoppedAt?: number;
       /** Only in a forecast: the step stands for a whole move, whose verification takes at least `verifyMs`. */
       readonly withData?: {
         readonly from: string;

@@ -49,6 +49,8 @@ export interface ServiceData {
   prepare?(ref: DataRef, machine: MachineId, work: DataWork, repository: BackupRepository): void;
   /** Whether the machine runs a container of the service with this ID. Omitted if the swarm's task list always shows that. */
   runsService?(ref: SwarmRef, machine: MachineId, service: string, signal: AbortSignal): AsyncResult<boolean>;
+  /** Asks the manager how long the containers of the service with this ID may take to stop. Omitted: Docker's default. */
+  stopTimesOf?(ref: DataRef, service: string, signal: AbortSignal): AsyncResult<StopTimes>;
   /** Stops the work and removes its container. Succeeds if there is none. */
   stop(ref: DataRef, machine: MachineId, signal: AbortSignal): AsyncResult;
   /**
@@ -77,4 +79,11 @@ export interface ServiceData {
     key: string,
     signal: AbortSignal,
   ): AsyncResult;
+}
+
+export interface StopTimes {
+  /** The service's `stop_grace_period`. Omitted if it has Docker's default. */
+  readonly graceMs?: number;
+  /** The service's last update, in ms since the epoch by the manager's clock. Omitted if unknown. */
+  readonly updatedAt?: number;
 }

@@ -29,6 +29,10 @@ export function createDataOverSsh(reach: Provider['reach'], clock: Clock, failpo
         await Promise.all([machine, ref.manager].map((node) => login(ref.cluster, node, signal)));
         return data.start(ref, machine, work, store, signal);
       },
+      async runsService(ref, machine, service, signal) {
+        await login(ref.cluster, machine, signal);
+        return data.runsService(ref, machine, service, signal);
+      },
       async list(ref, machine, query, store, signal) {
         await login(ref.cluster, machine, signal);
         return data.list(ref, machine, query, store, signal);

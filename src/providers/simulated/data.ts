@@ -8,6 +8,7 @@ import { snapshotsIn, startDataJob, unstage } from './data-work.ts';
 import type { SimulatedOptions } from './infrastructure.ts';
 import { gone, unreachableResult } from './problems.ts';
 import { isReached, machineOf, machineSpecOf } from './reach.ts';
+import { REMOVAL_STOP_MS } from './times.ts';
 import type { World, WorldMachine } from './world.ts';
 
 /** Simulates the helper containers that copy service data. Their effects are in `data-work.ts`. */
@@ -63,6 +64,10 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
       const tasks = world?.swarms.flatMap((swarm) => swarm.tasks) ?? [];
       const node = machine.value.membership?.node;
       return ok(tasks.some((task) => task.service === service && task.node === node && task.state === 'running'));
+    },
+    async stopTimesOf(ref, service) {
+      const services = worlds.read(ref.cluster)?.swarms.flatMap((swarm) => swarm.services) ?? [];
+      return ok({ graceMs: Math.max(REMOVAL_STOP_MS, services.find(({ id }) => id === service)?.stopMs ?? 0) });
     },
     start: (ref, id, work, _repository, signal) =>
       onMachine(ref, id, 'begin-data-work', signal, (machine, world) => {

@@ -65,6 +65,7 @@ export function guardData(guard: Guard, raw: ServiceData): ServiceData {
     start: guard('data', 'start', raw.start),
     stop: guard('data', 'stop', raw.stop),
     ...(raw.runsService && { runsService: guard('data', 'runsService', raw.runsService) }),
+    ...(raw.stopTimesOf && { stopTimesOf: raw.stopTimesOf }),
     list: guard('data', 'list', raw.list),
     listReplaced: guard('data', 'listReplaced', raw.listReplaced),
     removeReplaced: guard('data', 'removeReplaced', raw.removeReplaced),

@@ -71,6 +71,8 @@ interface ApiDriver {
 /** The API has more fields. skep compares them unchanged. */
 export interface ApiTaskSpec {
   readonly ContainerSpec?: {
+    /** In nanoseconds. */
+    readonly StopGracePeriod?: number;
     readonly Image?: string;
     readonly Mounts?: readonly ApiMount[] | null;
     /** `NAME=value` */

@@ -4,11 +4,13 @@ import { ok } from '../../../base/result.ts';
 import { ignoreStatus } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { oneLine, tryEngineCall } from '../../../docker/problems.ts';
+import { readServiceCall } from '../../../docker/service-calls.ts';
 import type { DataHelper, DataResult, DataWork } from '../../../model/data/data-work.ts';
 import { volumesOf } from '../../../model/data/snapshot.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { BackupRepository, DataRef, ServiceData } from '../../service-data.ts';
+import type { ApiService } from '../api.ts';
 import { deletionStep } from './deletion.ts';
 import { createFinisher } from './finishing.ts';
 import { type JobContext, JobError, type NodeContext, type ScriptJob } from './job.ts';
@@ -59,7 +61,7 @@ interface StartedWork {
 }
 
 /** Runs the data container. Preparation may have to pull an image, so it runs in the background. */
-export function createServiceData({ engineOf, closed }: ServiceDataOptions): ServiceData {
+export function createServiceData({ engineOf, closed }: ServiceDataOptions): Required<ServiceData> {
   const started = new Map<string, StartedWork>();
   const standbys = createStandbys();
   const finish = createFinisher();
@@ -160,6 +162,15 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
         const query = { filters: { label: [`com.docker.swarm.service.id=${service}`] } };
         const request = { method: 'GET', path: '/containers/json', query } as const;
         return (await engineOf(cluster, machine).call<readonly unknown[]>(request, signal)).length > 0;
+      }),
+    stopTimesOf: ({ cluster, manager }, service, signal) =>
+      tryEngineCall(`service ${service}`, signal, async () => {
+        const { Spec, UpdatedAt } = await engineOf(cluster, manager).call<ApiService>(readServiceCall(service), signal);
+        const graceNs = Spec.TaskTemplate?.ContainerSpec?.StopGracePeriod;
+        return {
+          ...(graceNs !== undefined && { graceMs: graceNs / 1e6 }),
+          ...(UpdatedAt !== undefined && { updatedAt: Date.parse(UpdatedAt) }),
+        };
       }),
     list: ({ cluster }, machine, clusterName, repository, signal) =>
       tryEngineCall(`the backup repository, from ${machine}`, signal, () =>
