@@ -1,5 +1,6 @@
 import { SKEP } from '../../model/commands.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
+import { type Move, servicesInMove } from '../../model/data/move.ts';
 import { latestSourceOf, moveSourceOf } from '../../model/data/move-source.ts';
 import { localSourcesOf } from '../../model/data/sources.ts';
 import { volatileDataAdvice, volatileDataOf } from '../../model/data/volatile-data.ts';
@@ -21,6 +22,7 @@ import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import { pinOf } from '../plan/backups/data-nodes.ts';
 import { lacksRepository, servicesNeedingBackup } from '../plan/backups/method.ts';
 import { isJob } from '../plan/drains/placement.ts';
+import { isMoveInProgress } from '../plan/moves/moves.ts';
 import type { StatusInput } from './status-input.ts';
 
 type Backups = NonNullable<ClusterStatus['backups']>;
@@ -167,7 +169,7 @@ function fullRepositoryNotice(backups: Backups): Notice[] {
 
 const serviceNotices = (cluster: string, backups: Backups, swarm: Observed['swarm'], machines?: Machines): Notice[] =>
   backups.flatMap((backup) => [
-    ...(isCoveredByOthers(backup, backups, swarm) ? [] : stateNotice(cluster, backup)),
+    ...(isCoveredByOthers(backup, backups, swarm) ? [] : stateNotice(cluster, backup, machines?.record.backups?.move)),
     ...(swarm.ok && swarm.value ? lostNodeNotice(cluster, backup, swarm.value, machines) : []),
     ...(backup.warnings ?? [])
       .filter(({ reason }) => reason !== 'RepositoryFull')
@@ -202,7 +204,7 @@ function isCoveredByOthers({ service: name, state }: Backups[number], backups: B
   return localSourcesOf(service).every((source) => earlier.some((other) => localSourcesOf(other).includes(source)));
 }
 
-function stateNotice(cluster: string, { service, state, because }: Backups[number]): Notice[] {
+function stateNotice(cluster: string, { service, state, because }: Backups[number], move?: Move): Notice[] {
   const notice = (kind: Notice['kind'], summary: string, ...advice: readonly Advice[]): Notice[] => [
     { kind, subject: serviceSubject(service), what: `${summary}: ${because}`, ...remediedBy(...advice) },
   ];
@@ -218,7 +220,12 @@ function stateNotice(cluster: string, { service, state, because }: Backups[numbe
       return notice(
         'BackupOld',
         `the backup of ${service} is overdue`,
-        commandStep('fix the cause, then run ', backupCommand),
+        move && isMoveInProgress(move)
+          ? commandStep(
+              'wait for the move, or cancel it: ',
+              move.rollout ? SKEP.abort(cluster) : SKEP.move(cluster, move.service, move.from),
+            )
+          : commandStep('fix the cause, then run ', backupCommand),
       );
     case 'Unproved':
       return notice(
@@ -245,6 +252,10 @@ function lostNodeNotice(cluster: string, backup: Backups[number], swarm: SwarmVi
   const { service, state, node, snapshot, restoreTo } = backup;
   if (node === undefined || isUp(node, swarm) || !snapshot || restoreTo === undefined || restoreTo === node) return [];
   if (state === 'AwaitingRestore' || state === 'Running') return [];
+  // The final copy of a move has later writes than any backup.
+  const move = machines?.record.backups?.move;
+  const isDelivering = move?.finalVersion !== undefined && move.why === undefined && isMoveInProgress(move);
+  if (isDelivering && move.from === node && servicesInMove(move).includes(service)) return [];
   // skep itself removes nodes with such data.
   if (swarm.services.some(({ name, labels }) => name === service && isDiscarded(labels))) return [];
   return [dataNodeNotice(cluster, service, node, fromIsoTime(snapshot.at), swarm, machines)];

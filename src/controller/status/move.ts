@@ -1,5 +1,11 @@
+import { SKEP } from '../../model/commands.ts';
+import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import type { Move } from '../../model/data/move.ts';
+import { copiesOfSources } from '../../model/data/volumes.ts';
 import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
+import type { Observed } from '../../model/observed.ts';
+import { pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
+import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -9,11 +15,25 @@ const FINISHED_MOVE_VISIBLE_MS = 24 * 3_600_000;
 /** The status of the current or latest move. */
 export function moveOf({ record, observed }: StatusInput): Pick<ClusterStatus, 'move'> {
   const move = record?.backups?.move;
-  if (!move || (move.phase === 'over' && observed.now - move.since > FINISHED_MOVE_VISIBLE_MS)) return {};
+  if (!record || !move || (move.phase === 'over' && observed.now - move.since > FINISHED_MOVE_VISIBLE_MS)) return {};
   const { service, others, from, to, asked, awayMs } = move;
   const downtime = awayMs === undefined ? {} : { awaySeconds: Math.round(awayMs / 1_000) };
   const companions = others && { with: Object.keys(others) };
-  return { move: { service, ...companions, from, to, askedAt: isoTime(asked), ...stateOf(move), ...downtime } };
+  const wayBack = mayNeedToReturn(move, record, observed) && { moveBack: SKEP.move(record.cluster, service, from) };
+  return {
+    move: { service, ...companions, from, to, askedAt: isoTime(asked), ...stateOf(move), ...downtime, ...wayBack },
+  };
+}
+
+/** Whether a service that has moved has not run yet or is not verified, while both nodes are ready for a move back. */
+function mayNeedToReturn(move: Move, record: ClusterRecord, { swarm }: Observed): boolean {
+  const { phase, why, from, to, sources, awayMs } = move;
+  const { members = [], services = [] } = (swarm.ok && swarm.value) || {};
+  const isReady = (node: string) => members.some(({ hostname, state }) => hostname === node && state === 'ready');
+  const isPinned = services.some((view) => view.name === move.service && pinnedNodeFromConstraints(view) === to);
+  if (phase !== 'over' || why !== undefined || !isPinned || !isReady(from) || !isReady(to)) return false;
+  const copies = copiesOfSources(recordedCopies(record, services), sources);
+  return awayMs === undefined || copies.some(({ disk, unverified }) => disk?.node === from && unverified);
 }
 
 type State = Pick<NonNullable<ClusterStatus['move']>, 'state' | 'because'>;
@@ -60,5 +80,5 @@ function outcomeOf({ phase, from, to, replicas, awayMs, trouble }: Move): string
   const outcome = awayMs === undefined ? `the data is on ${to}, and ${notRunning}` : `running on ${to}`;
   return trouble === undefined || phase !== 'over'
     ? outcome
-    : `${outcome}; the outdated data is still in the volume on ${from}: ${trouble}`;
+    : `${outcome}; skep could not set the outdated data on ${from} aside: ${trouble}`;
 }

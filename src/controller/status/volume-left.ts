@@ -1,18 +1,18 @@
-import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import { describeDisplacement } from '../../model/data/volume-locations.ts';
 import { isBind } from '../../model/data/volumes.ts';
-import { type Advice, commandStep, losingData, remediedBy } from '../../model/diagnosis.ts';
+import { remediedBy } from '../../model/diagnosis.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import type { Notice } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
+import { displacementAdvice } from '../plan/data/displacement-advice.ts';
 
 /** One notice for each service that now runs on a different node than its previous volume. */
 export const displacedVolumeNotices = (swarm: SwarmView, cluster: string): Notice[] =>
   swarm.services.flatMap((service): Notice[] => {
     const { name, displaced } = service;
     if (!displaced) return [];
-    const remediation = remedyOf(cluster, service, displaced, swarm);
+    const remediation = displacementAdvice(cluster, service, displaced, swarm);
     return [
       {
         kind: 'VolumeLeft',
@@ -25,28 +25,3 @@ export const displacedVolumeNotices = (swarm: SwarmView, cluster: string): Notic
 
 const sharedBindAdviceFor = ({ name, deployment }: ServiceView): string =>
   `if its bind mounts are shared storage, ${deployment ? `add ${LABEL.data}: shared to the deploy.labels of ${name}` : `label ${name} ${LABEL.data}=shared`}`;
-
-function remedyOf(
-  cluster: string,
-  { name, deployment, replicas }: ServiceView,
-  { volumes, from: dataNodes, to }: NonNullable<ServiceView['displaced']>,
-  { members }: SwarmView,
-): readonly Advice[] {
-  const [node = ''] = dataNodes;
-  if (!members.some(({ hostname }) => hostname === node))
-    return [
-      `${node} is no longer in the swarm: restore a backup of ${name}, or label the service ${LABEL.data}=discard`,
-    ];
-  // Engines do not report whether an unused host directory exists.
-  const accept = volumes.some(isBind)
-    ? `to continue on ${to[0]}, constrain ${name} with node.hostname==${to[0]}`
-    : losingData(`to continue without that data, remove the earlier volume on ${dataNodes.join(', ')}`);
-  if ((replicas ?? 1) > 1) return [`to return to that data, constrain ${name} to the nodes that have it`, accept];
-  // The stack's next deployment would remove a constraint that is not in its files.
-  return deployment === undefined
-    ? [commandStep('to return to that data, run ', REMEDIATION_COMMANDS.pinToNode(cluster, name, node)), accept]
-    : [
-        `to return to that data, add node.hostname==${node} to deploy.placement.constraints of ${name} in its stack's file`,
-        accept,
-      ];
-}

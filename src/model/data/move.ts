@@ -46,6 +46,12 @@ export const moveSchema = z.object({
   stoppedAt: z.exactOptional(z.number()),
   /** The version of the stopped service. If it changes, the service may have been started. */
   version: z.exactOptional(z.number()),
+  /** Set once a final copy is in the repository: the version of the stopped service for which `copied` has every write. */
+  finalVersion: z.exactOptional(z.number()),
+  /** The snapshot of the final copy, which a cancellation has left in the repository because the source had failed. */
+  keptSnapshot: z.exactOptional(z.string()),
+  /** For a rollout's move: since when every attempt to observe its work has failed. */
+  unobservedSince: z.exactOptional(z.number()),
   /** True: the destination has all the data, so the service may be pinned there. */
   isWhole: z.exactOptional(z.literal(true)),
   /** The node on which the move has just emptied the volumes. Omitted once `data` in the record says so. */
@@ -85,12 +91,18 @@ export const rolloutMoveSchema = z.object({
   isPostponed: z.exactOptional(z.literal(true)),
   /** Why the volumes did not move. */
   why: z.exactOptional(z.string()),
+  /** The move, if it has ended without setting the source's files aside. `skep retry --rollout` repeats that phase. */
+  failedAside: z.exactOptional(moveSchema),
 });
 export type RolloutMove = Readonly<z.output<typeof rolloutMoveSchema>>;
 
 /** What a rollout asks of the planner of moves. */
 export type MoveOrder =
   | { readonly kind: 'start'; readonly service: string; readonly to: string; readonly limitMs: number }
+  /** Repeats the phase `aside` of a move that has ended. */
+  | { readonly kind: 'repeat-aside'; readonly move: Move }
+  /** Like `cancel`, and the move no longer waits for work that cannot be observed. */
+  | { readonly kind: 'abort'; readonly why: string }
   /** `postpone` applies only while the service runs, and `postpone-stop` only if it would be stopped next. */
   | { readonly kind: 'cancel' | 'postpone' | 'postpone-stop'; readonly why: string }
   /** The copy continues, but the service does not stop yet. */

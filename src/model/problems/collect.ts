@@ -11,6 +11,7 @@ import { nodeProblemsOf } from './node-problems.ts';
 import { type ServiceInputs, serviceProblemsOf, tasksProblemId } from './service-problems.ts';
 import { type SiteInputs, siteProblemsOf } from './site-problems.ts';
 import { withStepsThatFit } from './steps-that-fit.ts';
+import { withWayBack } from './way-back.ts';
 
 /**
  * Every problem and recommendation of a cluster, worst first. It reads only the status, so it also evaluates files that
@@ -18,7 +19,9 @@ import { withStepsThatFit } from './steps-that-fit.ts';
  */
 export function problemsOf(status: ClusterStatus): readonly ClusterProblem[] {
   const ofNodes = nodeProblemsOf(status);
-  const ofWorkloads = workloadProblemsOf(status).map((problem) => withLostNode(problem, ofNodes, status));
+  const ofWorkloads = workloadProblemsOf(status).map((problem) =>
+    withWayBack(withLostNode(problem, ofNodes, status), status),
+  );
   return withMutes(worstFirst([...ofNodes, ...ofWorkloads, ...status.warnings.map(specWarning)]), status);
 }
 

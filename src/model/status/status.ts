@@ -55,6 +55,10 @@ const move = z.strictObject({
     .describe('Copying: the service is still running. Away: it is stopped. Moved: its data is on the destination'),
   because: z.string().describe('Progress, or why the service was not moved'),
   awaySeconds: z.int().optional().describe('Downtime; if absent: none, or not yet known'),
+  moveBack: z
+    .string()
+    .optional()
+    .describe('The command that moves the data back; present until the service has proved to work on the destination'),
 });
 
 const plannedStep = z.strictObject({

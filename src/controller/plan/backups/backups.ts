@@ -144,8 +144,9 @@ function decide(backups: BackupsRecord, situation: LiveSituation, order?: MoveOr
   if (startSteps.length > 0) return { steps: startSteps, nextRecord: backups, requeueAfterMs: POLL_MS.requested };
   const routine = nextUpgradeCheck(backups.services, situation) ?? nextRoutine(backups.services, declared, situation);
   if (routine) return applyTransition(backups, routine, situation);
-  return order?.kind === 'start'
-    ? { steps: [], nextRecord: { ...backups, move: startRolloutMove(order, situation) }, requeueAfterMs: POLL_MS.next }
+  const ordered = startRolloutMove(order, situation);
+  return ordered
+    ? { steps: [], nextRecord: { ...backups, ...ordered }, requeueAfterMs: POLL_MS.next }
     : { steps: [], nextRecord: backups, requeueAfterMs: idleMs(backups, situation) };
 }
 

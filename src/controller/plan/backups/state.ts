@@ -26,6 +26,7 @@ import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { workErrorOf } from '../data-work.ts';
+import { isMoveInProgress } from '../moves/moves.ts';
 import type { LiveSituation } from '../situation.ts';
 import { type BackupAvailability, backupAvailabilityOf, isListingDoubtful } from './awaiting.ts';
 import { dataNodeOf, restoreTarget, runningNode, sharersOf } from './data-nodes.ts';
@@ -135,7 +136,7 @@ function summarizeState(
   service: ServiceView,
   entry: ServiceBackupRecord,
   availability: BackupAvailability | null,
-  { operation, work }: BackupsRecord,
+  { operation, work, move }: BackupsRecord,
   declared: BackupsSpec,
   situation: LiveSituation,
 ): StateSummary {
@@ -163,6 +164,13 @@ function summarizeState(
   if (shrunk && good && !failed) {
     const sizes = `the new backup has ${formatByteSize(shrunk.bytes)}, and the last good one has ${formatByteSize(good.bytes)}`;
     return { state: 'Shrank', because: `${sizes}: skep keeps both, and prunes nothing` };
+  }
+  if (isLate && move && isMoveInProgress(move)) {
+    const since = formatUtcTime(move.asked);
+    return {
+      state: 'Old',
+      because: `no backup starts until the move of ${move.service} to ${move.to} ends, which began at ${since}`,
+    };
   }
   if (isLate) {
     const delay = runningNode(service, entry, situation)

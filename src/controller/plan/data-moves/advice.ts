@@ -11,7 +11,7 @@ import { hostnameOfService, type Movable, volatileReasonAmong } from '../moves/m
 import { checkMove } from '../moves/moves.ts';
 import { holdLabelOf, isAvailable, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
-import { dataToMoveOn, judgeNode } from './judge.ts';
+import { dataToMoveOn, judgeNode, leftoversOn } from './judge.ts';
 
 /** How an operator gets the data off a node that is held for it, in an order that works. */
 
@@ -33,6 +33,22 @@ export const backupsAdvice = ({ desired, record }: LiveSituation): Advice =>
  * @param held the machines that are held for their data, and so are about to leave
  */
 export function moveAdvice(node: Node, held: readonly string[], situation: LiveSituation): readonly Advice[] {
+  const leftovers = leftoversOn(node, situation).filter(({ steps }) => steps.some(Boolean));
+  // The volumes of one restore share their steps.
+  const steps = new Map(
+    safestFirst(...leftovers.slice(0, MAX_LISTED_MOVES).flatMap((one) => one.steps)).map((step) => [step.text, step]),
+  );
+  const explained = leftovers.map(({ obstacle }) => obstacle);
+  return [...steps.values(), ...adviceToMove(node, held, explained, situation)];
+}
+
+/** @param explained the obstacles that have steps of their own */
+function adviceToMove(
+  node: Node,
+  held: readonly string[],
+  explained: readonly string[],
+  situation: LiveSituation,
+): readonly Advice[] {
   const { desired, record } = situation;
   const { pool, machine } = node;
   const { steps, needsBackups, hasMoves } = manualMoveAdvice(node, held, situation);
@@ -41,10 +57,12 @@ export function moveAdvice(node: Node, held: readonly string[], situation: LiveS
     return [...backups, ...steps];
   const reunion = reunionAdvice(node, situation);
   if (reunion.length > 0) return [...backups, ...reunion];
-  const isEligible = judgeNode(node, situation).obstacles.length === 0;
+  const { obstacles } = judgeNode(node, situation);
+  const isEligible = obstacles.length === 0;
+  const isExplained = !isEligible && obstacles.every((obstacle) => explained.includes(obstacle));
   const alternative = prefixed('or ', safestFirst(...steps));
   if (pool.rollout.moveData)
-    return isEligible && backups.length > 0
+    return (isEligible && backups.length > 0) || isExplained
       ? backups
       : [...backups, 'remove what keeps the rollout from moving the data', ...alternative];
   if (!isEligible) return [...backups, ...steps];

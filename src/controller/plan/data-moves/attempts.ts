@@ -1,11 +1,17 @@
-import { SKEP } from '../../../model/commands.ts';
-import type { Move, RolloutMove } from '../../../model/data/move.ts';
-import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
+import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
+import { type Move, type RolloutMove, servicesInMove } from '../../../model/data/move.ts';
+import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
+import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Rollout } from '../../../model/record.ts';
 import { retriedAt } from '../../../model/retry.ts';
+import { reachableNode } from '../backups/data-nodes.ts';
+import { nodeNamed } from '../data/users.ts';
+import { hasGuardedData, hasProtectedData, protectedDataOn } from '../drains/local-data.ts';
 import type { Node } from '../nodes.ts';
-import type { Situation } from '../situation.ts';
+import type { LiveSituation, Situation } from '../situation.ts';
 
 /**
  * Records a rollout's attempts to move volumes. Apart from giving way, no volume gets a second attempt for the same
@@ -46,9 +52,12 @@ export function withAttempt(rollout: Rollout, attempt: Attempt, situation: Situa
 export function withMove(rollout: Rollout | null, move: Move | undefined, situation: Situation): Rollout | null {
   if (!rollout || !move?.rollout) return rollout;
   const { sources: volumes, from, to, asked, why } = move;
-  if (asked !== situation.record.backups?.move?.asked) return withAttempt(rollout, { volumes, from, to }, situation);
-  const moves = rollout.moves?.map((recorded): RolloutMove => {
-    if (recorded.at !== asked || recorded.why === why) return recorded;
+  const isKnown = asked === situation.record.backups?.move?.asked || rollout.moves?.some(({ at }) => at === asked);
+  if (!isKnown) return withAttempt(rollout, { volumes, from, to }, situation);
+  const moves = rollout.moves?.map((earlier): RolloutMove => {
+    if (earlier.at !== asked) return earlier;
+    const recorded = withAsideOutcome(earlier, move, situation);
+    if (recorded.why === why) return recorded;
     // A cancellation can come too late.
     const { why: _, ...entry } = recorded;
     const isPostponed = move.rollout?.isPostponed && !entry.isPostponed;
@@ -61,8 +70,79 @@ export function withMove(rollout: Rollout | null, move: Move | undefined, situat
   return moves ? { ...rollout, moves } : rollout;
 }
 
+/** The attempt with the failure of its move's phase `aside`, or without it while a retry repeats that phase. */
+function withAsideOutcome(attempt: RolloutMove, move: Move, { record }: Situation): RolloutMove {
+  const { failedAside, ...rest } = attempt;
+  if (move.phase === 'aside' && failedAside) return { ...rest, retriedAt: retriedAt(record.intents, 'rollout') };
+  const hasFailed = move.phase === 'over' && move.why === undefined && move.trouble !== undefined;
+  return hasFailed && !failedAside ? { ...attempt, failedAside: move } : attempt;
+}
+
+/** The move that left its superseded files in the node's volumes, while its services are still on the destination. */
+export function failedAsideOn(node: Node, { record, copies, swarm }: LiveSituation): RolloutMove | undefined {
+  return record.rollout?.moves?.find(({ from, to, volumes, failedAside }) => {
+    if (!failedAside || from !== node.member?.hostname) return false;
+    const isOnSource = copiesOfSources(copies, volumes).some(
+      ({ disk, mark }) => disk?.node === from && mark === 'superseded',
+    );
+    return (
+      isOnSource &&
+      servicesInMove(failedAside).every((name) => {
+        const service = swarm.services.find((candidate) => candidate.name === name);
+        return service && pinnedNodeFromConstraints(service) === to;
+      })
+    );
+  });
+}
+
+/** The hold on the replacement of a node with such a move. Null after `skep retry --rollout`. */
+export function failedAsideHold({ machine }: Node, attempt: RolloutMove, situation: Situation): Hold | null {
+  const { volumes, from, to, failedAside } = attempt;
+  if (!isSinceRetry(attempt, situation)) return null;
+  return {
+    reason: 'ReplacementHeld',
+    what: `replace ${machine.id}`,
+    why: `${volumes.join(', ')} has moved to ${to}, but skep could not set the old files aside on ${from}: ${failedAside?.trouble}`,
+    ...clearedBy(commandStep('fix the cause, and run ', SKEP.retry(situation.record.cluster, 'rollout'))),
+    ask: 'retry',
+  };
+}
+
+/** Gives up a destination that has nothing but the download of a canceled move. False if it may have other data. */
+function discardAdvice({ from, to, volumes, why }: RolloutMove, situation: LiveSituation): Advice {
+  const destination = nodeNamed(to, situation);
+  if (why === undefined || !destination?.member || !hasGuardedData(destination, situation)) return false;
+  const { machine, member } = destination;
+  const { swarm, copies, record } = situation;
+  const data = protectedDataOn(machine, member, swarm.services, swarm);
+  const hasOnlyDownload =
+    data.length > 0 &&
+    data.every(({ name }) => volumes.includes(name)) &&
+    !copies.some(
+      (copy) => copy.disk?.node === to && (isCurrent(copy) || copy.unverified || copy.mark === 'superseded'),
+    ) &&
+    !swarm.services.some(
+      (service) =>
+        hasProtectedData(service) && service.localData.length > 0 && nodesRunning(service, swarm).includes(to),
+    );
+  return (
+    hasOnlyDownload &&
+    // Otherwise the download may be the last copy.
+    reachableNode(from, situation) !== null &&
+    !nodeNamed(from, situation)?.machine.leaving &&
+    commandStep(
+      `${to} has only the download of that move. To let skep delete that node: `,
+      REMEDIATION_COMMANDS.discardNodeData(record.cluster, to),
+    )
+  );
+}
+
 /** The hold on the replacement of a node if one of its volumes has had its attempt. Otherwise null. */
-export function attemptHold({ machine, pool }: Node, volumes: readonly string[], situation: Situation): Hold | null {
+export function attemptHold(
+  { machine, pool }: Node,
+  volumes: readonly string[],
+  situation: LiveSituation,
+): Hold | null {
   const { rollout, cluster } = situation.record;
   const attempt = rollout?.moves?.findLast(
     (entry) =>
@@ -84,6 +164,7 @@ export function attemptHold({ machine, pool }: Node, volumes: readonly string[],
     ...clearedBy(
       commandStep('fix the cause, and run ', SKEP.retry(cluster, 'rollout')),
       'or revert the change to the machines in the spec',
+      discardAdvice(attempt, situation),
     ),
     ask: 'retry',
   };

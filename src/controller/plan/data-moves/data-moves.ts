@@ -1,16 +1,22 @@
 import type { MoveOrder } from '../../../model/data/move.ts';
 import { holdKind } from '../../../model/hold.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Rollout } from '../../../model/record.ts';
+import type { Step } from '../../../model/step.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { hostnameOf } from '../backups/disk-identity.ts';
 import { verificationsIn } from '../data/verification.ts';
-import { hasGuardedData } from '../drains/local-data.ts';
+import { hasGuardedData, hasProtectedData } from '../drains/local-data.ts';
+import { failedSourceHold } from '../moves/failed-source.ts';
 import { isMoveInProgress, runningJob } from '../moves/moves.ts';
 import { isAvailable, isLeaving, type Node } from '../nodes.ts';
 import { type DataTurn, type DataTurnInput, hasDataSurge } from '../rollout/data-turn.ts';
 import { isDemoted } from '../rollout/in-progress.ts';
 import type { PoolSnapshot } from '../rollout/pool-snapshots.ts';
 import { type LiveSituation, merge, operatorHold, type PartialPlan } from '../situation.ts';
-import { type Attempt, attemptHold, withAttempt } from './attempts.ts';
+import { type Attempt, attemptHold, failedAsideHold, failedAsideOn, withAttempt } from './attempts.ts';
 import { forecastSteps } from './forecast-step.ts';
 import { dataToMoveOn, judgeNode, reasonMovedDataStays, servicesOfGroups } from './judge.ts';
 import { changeInProgress, healthProblemsOf, protectionProblemsOf, urgentWork } from './readiness.ts';
@@ -45,6 +51,14 @@ interface Decision extends Partial<PartialPlan>, Pick<DataMovesPlan, 'surgePool'
 }
 
 export function planDataMoves(situation: LiveSituation, input: DataTurnInput): DataMovesPlan {
+  const plan = planTurn(situation, input);
+  const move = situation.record.backups?.move;
+  // Also for a move that an operator has started.
+  const hold = move && failedSourceHold(move, situation);
+  return hold ? { ...plan, holds: [hold, ...(plan.holds ?? [])] } : plan;
+}
+
+function planTurn(situation: LiveSituation, input: DataTurnInput): DataMovesPlan {
   const { rollout } = input;
   const { record, swarm } = situation;
   const move = record.backups?.move;
@@ -164,8 +178,18 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
   const { pool } = snapshot;
   if (!pool.rollout.moveData) return { isBlocked: true };
   const volumes = volumesOn(node, situation);
-  const hold = operatorHold(record.cluster, node, 'replace') ?? attemptHold(node, volumes, situation);
+  const unfinished = failedAsideOn(node, situation);
+  const hold =
+    operatorHold(record.cluster, node, 'replace') ??
+    (unfinished ? failedAsideHold(node, unfinished, situation) : attemptHold(node, volumes, situation));
   if (hold) return { isBlocked: true, holds: [hold] };
+  if (unfinished?.failedAside)
+    return {
+      waits: [
+        dataWait(`the old files on ${unfinished.from} are set aside after the backups and requests that are due`),
+      ],
+      order: { kind: 'repeat-aside', move: unfinished.failedAside },
+    };
   const change = changeInProgress(volumes, situation);
   if (change !== null) return waitFor(node, change);
   const { groups, obstacles } = judgeNode(node, situation);
@@ -190,13 +214,35 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
   const isPatient = !facts.isForecast && now < turn.rollout.since + pool.health.unhealthyAfterMs;
   if (problems.length > 0) return isPatient ? waitFor(node, problems.join('; ')) : blockedBy(problems);
   const urgent = urgentWork(services, situation);
-  return urgent === null ? proceed(source, situation) : waitFor(node, urgent);
+  if (urgent !== null) return waitFor(node, urgent);
+  const steps = pinSteps(node, services);
+  return steps.length > 0
+    ? { ...waitFor(node, 'its services are not pinned to it yet'), steps }
+    : proceed(source, situation);
 }
+
+/**
+ * Pins the services that will move. The new node is emptier, so Docker would restart an unpinned one there, on an empty
+ * volume. It replaces no task for a constraint that the task's node meets.
+ */
+const pinSteps = (node: Node, services: readonly ServiceView[]): readonly Step[] =>
+  services
+    .filter((service) => hasProtectedData(service) && pinnedNodeFromConstraints(service) === null)
+    .map(({ id, name, version }) => ({
+      kind: 'place-service',
+      service: id,
+      name,
+      version,
+      to: { home: hostnameOf(node) },
+      why: 'it must stay with its data until that moves to a new node',
+    }));
 
 /** Launches and admits the destination, and then starts the move of the next group. */
 function proceed({ node, snapshot: { pool }, destination }: Source, situation: LiveSituation): Decision {
   if (!destination?.member || !(isAvailable(destination) || destination.stage === 'aside'))
     return { ...waitFor(node, 'its new node is not ready'), surgePool: pool.name };
+  if (isDiscarded(destination.member.labels))
+    return blockedBy([`${hostnameOf(destination)} has the label ${LABEL.data}=discard`]);
   const { isForecast } = situation.facts;
   const to = destination.member.hostname;
   // A forecast does not know the resources of a new machine.

@@ -15,6 +15,7 @@ import { checkMove } from '../moves/moves.ts';
 import type { Node } from '../nodes.ts';
 import { withSurgeNode } from '../rollout/pool-snapshots.ts';
 import type { LiveSituation } from '../situation.ts';
+import { type Leftover, leftoverOf } from './leftovers.ts';
 
 /** Decides whether a rollout can take all the data off a node. A group is the services that share volumes. */
 
@@ -42,6 +43,22 @@ export const dataToMoveOn = ({ machine, member }: Node, { swarm, copies }: LiveS
       ),
   );
 
+/** The replicated service that has its data in this volume or directory of the member. */
+const userOn = ({ hostname }: Member, name: string, swarm: SwarmView): ServiceView | undefined =>
+  swarm.services.find(
+    (candidate) =>
+      !isJob(candidate) &&
+      hasProtectedData(candidate) &&
+      [...candidate.localData, ...(candidate.pluginData ?? [])].some((source) => matchesMountName(name, source)) &&
+      hostnameOfService(candidate, swarm) === hostname,
+  );
+
+/** The node's protected volumes and directories that no replicated service uses there. */
+export const leftoversOn = (node: Node, situation: LiveSituation): readonly Leftover[] =>
+  dataToMoveOn(node, situation)
+    .filter(({ kind, name }) => kind !== 'container' && node.member && !userOn(node.member, name, situation.swarm))
+    .map((item) => leftoverOf(item, node, situation));
+
 /**
  * Judges the whole node. `readiness.ts` has the conditions that may come true by themselves.
  * @param destination if omitted, a new node like this one
@@ -54,16 +71,11 @@ export function judgeNode(node: Node, situation: LiveSituation, destination?: Me
   const obstacles = [...nodeObstaclesOf(node, member, target, situation)];
   const groups: Movable[] = [];
   const judged = new Set<string>();
-  for (const { kind, name } of dataToMoveOn(node, situation)) {
-    const service = situation.swarm.services.find(
-      (candidate) =>
-        !isJob(candidate) &&
-        hasProtectedData(candidate) &&
-        [...candidate.localData, ...(candidate.pluginData ?? [])].some((source) => matchesMountName(name, source)) &&
-        hostnameOfService(candidate, situation.swarm) === member.hostname,
-    );
+  for (const item of dataToMoveOn(node, situation)) {
+    const { kind, name } = item;
+    const service = userOn(member, name, situation.swarm);
     if (kind === 'container') obstacles.push(`the container ${name} belongs to no service`);
-    else if (!service) obstacles.push(`no replicated service on the node uses ${name}`);
+    else if (!service) obstacles.push(leftoverOf(item, node, situation).obstacle);
     if (kind === 'container' || !service || judged.has(service.name)) continue;
     const checked = checkMove(service.name, target.hostname, { ...situation, swarm });
     const sharers = service.localData.length > 0 ? servicesSharingVolumes(service, situation.swarm) : [service];

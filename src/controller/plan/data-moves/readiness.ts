@@ -7,6 +7,7 @@ import { backupMethodOf } from '../backups/method.ts';
 import { isStoppedBySkep } from '../backups/missing-data.ts';
 import { oncePerSituation } from '../data/users.ts';
 import { protectionProblemOf, stackProblemOf } from '../data/verification.ts';
+import { isJob } from '../drains/placement.ts';
 import { isAvailable, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { planStacks } from '../stacks/stacks.ts';
@@ -30,7 +31,8 @@ export function changeInProgress(volumes: readonly string[], situation: LiveSitu
   const services = situation.swarm.services.filter(({ localData }) => localData.some((name) => volumes.includes(name)));
   const stopped = services.find((service) => isStoppedBySkep(service, situation));
   if (stopped) return `${stopped.name} is stopped for a backup or restore`;
-  const hasTemporaryPin = services.some(({ labels }) => LABEL.pin in labels);
+  // A job keeps its pin until the next deployment.
+  const hasTemporaryPin = services.some((service) => LABEL.pin in service.labels && !isJob(service));
   // While a service is being renamed, none mounts its volume.
   const recordedStacks = copiesOfSources(situation.copies, volumes).map(({ stack }) => stack);
   const stack = stacksNamed([...services.map(stackNameOf), ...recordedStacks], situation).find(

@@ -1,5 +1,6 @@
 import type { Move, MoveOrder } from '../../../model/data/move.ts';
 import { nodeNamed } from '../data/users.ts';
+import { isFinishingWithoutSource } from '../moves/failed-source.ts';
 import { runningJob } from '../moves/moves.ts';
 import type { Node } from '../nodes.ts';
 import { isAborted, maintenanceWindowHold } from '../rollout/pace.ts';
@@ -14,10 +15,11 @@ export function superviseMove(move: Move, situation: LiveSituation): MoveOrder |
   const source = nodeNamed(move.from, situation);
   const destination = nodeNamed(move.to, situation);
   const cancel = (why: string): MoveOrder => ({ kind: 'cancel', why });
-  if (!source || hasFailed(source)) return cancel(`${move.from} has failed or is being terminated`);
-  if (!destination?.member || hasFailed(destination)) return cancel(`${move.to} has failed or is being terminated`);
   const abort = isAborted(record);
-  if (abort) return cancel(`the rollout was aborted by ${abort.by}`);
+  if (abort) return { kind: 'abort', why: `the rollout was aborted by ${abort.by}` };
+  if (isFinishingWithoutSource(move, situation)) return undefined;
+  if (!source || hasFailed(source)) return cancel(`${move.from} has failed or is being terminated`);
+  if (!destination?.member || hasFailed(destination)) return cancel(`${move.to} has failed or is being removed`);
   if (!source.pool?.rollout.moveData) return cancel('rollout.moveData was turned off');
   if (isOutdatedNode(destination, situation) || !isOutdatedNode(source, situation))
     return cancel('the machine spec has changed');

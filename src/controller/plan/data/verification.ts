@@ -122,8 +122,10 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
   const why =
     destinationProblemOf(to, destination, situation) ??
     (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation, recorded.stoppedAt));
+  const lateStart = tasks === '' && destination?.member?.state === 'ready' && lateStartOf(copy, situation);
   const shortfalls: readonly Shortfall[] = [
     ...(loss ? [{ why: loss, hasFailed: true }] : []),
+    ...(lateStart ? [{ why: lateStart, hasFailed: true }] : []),
     ...(why === null ? [] : [{ why, hasFailed: isOverdue }]),
     ...group.flatMap((service) => missingBackupOf(service, to, recorded.at, situation) ?? []),
   ];
@@ -132,6 +134,17 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
   const isGivenUp = failure && areFilesGone(recorded, files.node, situation);
   const shortfall = isGivenUp ? null : (failure ?? shortfalls[0] ?? null);
   return { service: user.name, from: files.node, to, unverified, files, stableAt, shortfall };
+}
+
+/** Describes the copy's move if its services have not run since their stop, and its downtime limit has passed. Otherwise null. */
+function lateStartOf({ source, disk }: VolumeCopy, { record, now }: LiveSituation): string | null {
+  const move = record.backups?.move;
+  // skep 0.12, which has no `finalVersion`, did not record a start after the end of the move.
+  if (move?.finalVersion === undefined || move.why !== undefined || move.awayMs !== undefined) return null;
+  const { service, from, to, sources, stoppedAt = now, limitMs } = move;
+  return from === disk?.node && sources.includes(source) && now - stoppedAt > limitMs
+    ? `${service} has not run on ${to} within the downtime limit of ${describeDuration(limitMs)}`
+    : null;
 }
 
 /** Whether all replicas have exited with 0, and Docker does not restart them. */

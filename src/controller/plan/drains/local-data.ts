@@ -81,11 +81,12 @@ export function localDataAdvice(
   const ofInstance = instanceRemedy(machine);
   const or = ofInstance ? 'or ' : '';
   const withoutMove = protectedData.length > 0 ? 'copy the data to another node' : 'the node responds again';
+  const waysToDiscard = discards.length > 0 ? discards : [`${DELETION}remove its machine manually`];
   return clearedBy(
     ofInstance,
     ...(moves.length > 0 ? prefixed(or, safestFirst(...moves)) : [or + withoutMove]),
     intent === 'remove' && 'or restore the previous node count',
-    ...(discards.length > 0 ? discards : [`${DELETION}remove its machine manually`])
+    ...(hasLiveDataBesideLeftovers(protectedData, member, swarm) ? [] : waysToDiscard)
       .slice(0, moves.length > 0 && intent === 'replace' ? 1 : undefined)
       .map(losingData),
   );
@@ -119,6 +120,25 @@ function instanceRemedy({ id, engine, instance, leaving }: Machine): Advice {
   return instance.state === 'running'
     ? commandStep('stop the instance, and skep starts it on other hardware with its disk: ', AWS_CLI.stopInstance(id))
     : null;
+}
+
+/**
+ * Whether a ready node has both data that no service uses there, and the data of a running service. A step that discards
+ * the node would read as the answer to the first, and delete the second. A service that Docker has restarted elsewhere, on
+ * an empty volume, has both in one.
+ */
+function hasLiveDataBesideLeftovers(
+  data: readonly ServiceData[],
+  member: Member | null,
+  swarm: Pick<SwarmView, 'services' | 'tasks'> | null,
+): boolean {
+  if (member?.state !== 'ready' || !swarm) return false;
+  const isLeftover = ({ service }: ServiceData) => service === undefined || runsOnlyElsewhere(service, member, swarm);
+  const isDisplaced = ({ name }: ServiceData) =>
+    swarm.services.some(
+      ({ displaced }) => displaced?.from.includes(member.hostname) && displaced.volumes.includes(name),
+    );
+  return data.some(isDisplaced) || (data.some(isLeftover) && !data.every(isLeftover));
 }
 
 /** Whether the named service has running tasks, and none of them is on this member. */

@@ -25,6 +25,8 @@ export interface MoveObservation {
   readonly result: DataResult | null;
   /** Why the service cannot move to the destination now. Null: it can. */
   readonly obstacle: string | null;
+  /** The source has failed, and the final copy is in the repository. See `failed-source.ts`. */
+  readonly isWithoutSource?: boolean;
 }
 
 export interface MovePlan {
@@ -48,8 +50,12 @@ const SHRINK_FACTOR = 0.7;
 const MAX_FAILURES = 3;
 /** The minimum time between two attempts at the final copy. Work on a node that no longer exists fails immediately. */
 const RETRY_INTERVAL_MS = 1_000;
+/** Without a source, the attempts have no limit, so the time between them doubles up to this. */
+const MAX_RETRY_INTERVAL_MS = 60_000;
 /** After this long, the move ends with the report that the service is not running. */
 const START_TIMEOUT_MS = 120_000;
+/** A rollout's move ends sooner, so that the first alert about its service already has the way back. */
+const ROLLOUT_START_TIMEOUT_MS = 60_000;
 
 /**
  * The next state of a move, with the updates for its service and for the others that share its volumes. During the
@@ -73,10 +79,7 @@ export function planMove(previous: Move, observation: MoveObservation): MovePlan
  */
 function planService(previous: Move, observation: MoveObservation): ServiceMovePlan {
   const { service, now } = observation;
-  const move =
-    previous.awayMs === undefined && isRunningAgain(previous, observation)
-      ? { ...previous, awayMs: now - (previous.stoppedAt ?? now) }
-      : previous;
+  const move = withDowntime(previous, observation);
   const planOf = (next: Move, placement: Placement | null = null): ServiceMovePlan => ({ next, placement });
   if (move.phase === 'over') return planOf(move);
   if (service === null) return planOf(enterPhase(move, 'over', now, { why: 'the service was removed' }));
@@ -96,8 +99,9 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
       ? planOf(move, { replicas: move.replicas })
       : planOf(enterPhase(move, 'over', now, { why: reason }));
   }
-  const isInDowntime = move.stoppedAt !== undefined && DOWNTIME_PHASES.includes(move.phase);
-  if (isInDowntime && now - (move.stoppedAt ?? now) > move.limitMs)
+  const mayReturn =
+    move.stoppedAt !== undefined && DOWNTIME_PHASES.includes(move.phase) && !observation.isWithoutSource;
+  if (mayReturn && now - (move.stoppedAt ?? now) > move.limitMs)
     return planOf(
       cancelMove(
         move,
@@ -105,7 +109,7 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
         `the downtime limit of ${describeDuration(move.limitMs)} (${limitNameOf(move)}) was reached${move.trouble ? `: ${move.trouble}` : ''}`,
       ),
     );
-  if (isInDowntime && observation.obstacle !== null) return planOf(cancelMove(move, now, observation.obstacle));
+  if (mayReturn && observation.obstacle !== null) return planOf(cancelMove(move, now, observation.obstacle));
   return planPhase(move, observation, service);
 }
 
@@ -116,9 +120,29 @@ const DOWNTIME_PHASES: readonly Move['phase'][] = ['stop', 'last-copy', 'last-br
 /** Whether the move has stopped the service. Any other update of the service could start it. */
 export const isStoppedByMove = ({ phase }: Move): boolean => phase === 'return' || DOWNTIME_PHASES.includes(phase);
 
+/** The move with its downtime, once that has ended. Otherwise the same object. */
+export const withDowntime = (move: Move, observation: MoveObservation): Move =>
+  move.awayMs === undefined && isRunningAgain(move, observation)
+    ? { ...move, awayMs: observation.now - (move.stoppedAt ?? observation.now) }
+    : move;
+
+/**
+ * Whether the cleanup of a canceled move waits for the service to run on the source again. It removes the final copy, and
+ * the swarm notices a failed source only after a while.
+ */
+export const isTidyDeferred = ({ phase, finalVersion, awayMs, replicas, since }: Move, now: number): boolean =>
+  phase === 'tidy' &&
+  finalVersion !== undefined &&
+  awayMs === undefined &&
+  replicas > 0 &&
+  now - since < START_TIMEOUT_MS;
+
+/** Ends a canceled move without its cleanup, which would remove the final copy. */
+export const skipTidy = (move: Move, now: number): Move => enterPhase(move, 'over', now);
+
 /** Whether every service that the move stopped runs all its replicas again, which ends the downtime. */
 function isRunningAgain({ stoppedAt, phase, service, replicas, others }: Move, observation: MoveObservation): boolean {
-  if (stoppedAt === undefined || (phase !== 'aside' && phase !== 'tidy')) return false;
+  if (stoppedAt === undefined || !['aside', 'tidy', 'over'].includes(phase)) return false;
   const expectedServices = Object.entries({ [service]: replicas, ...others }).filter(
     ([name, count]) => count > 0 && (name === service || observation.others[name]),
   );
@@ -166,6 +190,14 @@ function retryOrCancel(move: Move, problem: string, now: number): Move {
     : cancelMove(move, now, problem);
 }
 
+/** Repeats a failed final download with the same snapshot, after a pause. The count gives the attempt its own work ID. */
+function repeatDownload(move: Move, problem: string, now: number): Move {
+  const { failures, finalCopies = 0, since } = move;
+  return now - since < Math.min(RETRY_INTERVAL_MS * 2 ** failures, MAX_RETRY_INTERVAL_MS)
+    ? { ...move, trouble: problem }
+    : { ...move, since: now, failures: failures + 1, finalCopies: finalCopies + 1, trouble: problem };
+}
+
 /**
  * Ends a move because the first round of copying found that a volume on either node is not an ordinary local one, and
  * removes the pin if the move added it. Nothing has been written to the destination.
@@ -186,7 +218,7 @@ function planPhase(
   observation: MoveObservation,
   service: NonNullable<MoveObservation['service']>,
 ): ServiceMovePlan {
-  const { now, tasks, obstacle } = observation;
+  const { now, tasks, obstacle, isWithoutSource } = observation;
   const { phase, version } = move;
   // Otherwise the previous snapshot would be mistaken for this one.
   const isSnapshotIdMissing =
@@ -195,7 +227,9 @@ function planPhase(
     ? { problem: 'restic did not report the ID of its snapshot' }
     : observation.result;
   const unchanged: ServiceMovePlan = { next: move, placement: null };
-  const mayBeWriting = tasks.length > 0 || Object.keys(placementsToStop(move, observation)).length > 0;
+  // The swarm lists the old tasks of a node that is down, but the final copy has shown that their containers had exited.
+  const hasTasks = tasks.length > 0 && !isWithoutSource;
+  const mayBeWriting = hasTasks || Object.keys(placementsToStop(move, observation)).length > 0;
   const transitionTo = (nextPhase: Move['phase'], overrides: Partial<Move> = {}): ServiceMovePlan => ({
     next: enterPhase(move, nextPhase, now, overrides),
     placement: null,
@@ -240,13 +274,17 @@ function planPhase(
           placement: null,
         };
       if (phase === 'start') return { next: move, placement: { home: move.to, replicas: move.replicas } };
+      const final = { version, finalVersion: version };
+      if (isWithoutSource && phase === 'last-copy') return transitionTo('last-bring', final);
       if (result === null) return unchanged;
+      if (result.problem !== null && isWithoutSource)
+        return { next: repeatDownload({ ...move, ...final }, result.problem, now), placement: null };
       if (result.problem !== null)
         return now - move.since < RETRY_INTERVAL_MS
           ? unchanged
-          : transitionTo('last-copy', { version, trouble: result.problem });
-      if (phase === 'last-bring') return transitionTo('start', { version, isWhole: true });
-      return transitionTo('last-bring', { version, ...(result.copied && { copied: result.copied }) });
+          : transitionTo('last-copy', { ...(phase === 'last-bring' ? final : { version }), trouble: result.problem });
+      if (phase === 'last-bring') return transitionTo('start', { ...final, isWhole: true });
+      return transitionTo('last-bring', { ...final, ...(result.copied && { copied: result.copied }) });
     }
     case 'return':
       // The version must change, as in `stop`.
@@ -257,7 +295,9 @@ function planPhase(
     case 'tidy': {
       if (result === null) return unchanged;
       const isUp = move.awayMs !== undefined || move.stoppedAt === undefined || move.replicas === 0;
-      if (!isUp && now - move.since < START_TIMEOUT_MS) return unchanged;
+      const timeoutMs =
+        move.rollout && phase === 'aside' ? Math.min(ROLLOUT_START_TIMEOUT_MS, move.limitMs) : START_TIMEOUT_MS;
+      if (!isUp && now - move.since < timeoutMs) return unchanged;
       return transitionTo('over', result.problem === null ? {} : { trouble: result.problem });
     }
     case 'over':

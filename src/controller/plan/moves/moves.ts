@@ -9,10 +9,21 @@ import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
+import { isFinishingWithoutSource, isSourceUnusable, reasonDestinationLost } from './failed-source.ts';
 import { checkImages } from './image-check.ts';
 import { jobsInMove, mayMove, reasonNotAcceptingTasks, volatileReasonAmong } from './may-move.ts';
-import { cancelMove, isStoppedByMove, type MoveObservation, planMove } from './move.ts';
+import {
+  cancelMove,
+  isStoppedByMove,
+  isTidyDeferred,
+  type MoveObservation,
+  type MovePlan,
+  planMove,
+  skipTidy,
+  withDowntime,
+} from './move.ts';
 import { machineOf, operationForPhase, standbysFor, workForPhase } from './phase-work.ts';
+import { reasonToStopWaiting, withObservation, withoutPatience } from './unattended.ts';
 
 /** The plan for the move in progress. */
 interface MovesPlan {
@@ -48,10 +59,11 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
   const { work } = record.backups ?? {};
   const move = record.backups?.move && withoutEmptied(record.backups.move);
   if (move && isMoveInProgress(move)) {
+    const observed = withObservation(move, situation);
     const updatedMove = desired.spec.spec.backups
-      ? applyOrder(applyCancellation(move, record.intents, now), order, now)
-      : cancelMove(move, now, 'spec.backups was removed from the cluster spec');
-    return updatedMove === move ? advanceMove(move, situation, order) : recordPhase(updatedMove, situation);
+      ? applyLimits(applyOrder(applyCancellation(observed, record.intents, now), order, now), situation)
+      : cancelMove(observed, now, 'spec.backups was removed from the cluster spec');
+    return updatedMove === observed ? advanceMove(observed, situation, order) : recordPhase(updatedMove, situation);
   }
   // A move has containers on both nodes.
   if (move && work?.isOver && work.service === move.service && (work.act.kind === 'aside' || 'isOfMove' in work.act)) {
@@ -60,6 +72,9 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
     );
     return { steps, nextRecord: { move }, requeueAfterMs: REQUEUE_MS };
   }
+  // The downtime can outlast the move.
+  const ended = !work && move?.finalVersion !== undefined && withDowntime(move, observeMove(move, situation, null));
+  if (ended && ended !== move) return { steps: [], nextRecord: { move: ended }, requeueAfterMs: REQUEUE_MS };
   const request = work
     ? undefined
     : record.intents.find((intent) => intent.kind === 'move' && intent.at > lastRequestOf(move));
@@ -86,8 +101,18 @@ function applyCancellation(move: Move, intents: readonly Intent[], now: number):
 
 /** Cancels or postpones the move as the rollout has ordered. Otherwise returns the same object. */
 function applyOrder(move: Move, order: MoveOrder | undefined, now: number): Move {
-  if (order?.kind === 'cancel') return cancelMove(move, now, order.why);
+  if (order?.kind === 'cancel' || order?.kind === 'abort') return cancelMove(move, now, order.why);
   return order?.kind === 'postpone' ? postpone(move, now, order.why) : move;
+}
+
+/** Cancels a move that cannot finish, or that has waited too long. Otherwise returns the same object. */
+function applyLimits(move: Move, situation: LiveSituation): Move {
+  if (isFinishingWithoutSource(move, situation)) {
+    const loss = reasonDestinationLost(move, situation);
+    return loss === null ? move : cancelMove(move, situation.now, loss);
+  }
+  const reason = move.why === undefined && move.phase !== 'aside' && reasonToStopWaiting(move, false, situation);
+  return reason ? cancelMove(withoutPatience(move), situation.now, reason) : move;
 }
 
 /** Cancels a rollout's move so that it can start again. Returns the same object once its service has been stopped. */
@@ -96,10 +121,16 @@ const postpone = (move: Move, now: number, reason: string): Move =>
     ? { ...cancelMove(move, now, reason), rollout: { ...move.rollout, isPostponed: true } }
     : move;
 
-/** The initial state of the move that a rollout has ordered. */
-export function startRolloutMove(order: Extract<MoveOrder, { kind: 'start' }>, situation: LiveSituation): Move {
-  const lastRequest = lastRequestOf(situation.record.backups?.move);
-  return { ...startMove({ ...order, at: situation.now }, situation), rollout: { lastRequest } };
+/** The state in which the rollout's order starts a move, or repeats its last phase. Null for other orders. */
+export function startRolloutMove(
+  order: MoveOrder | undefined,
+  situation: LiveSituation,
+): MovesPlan['nextRecord'] | null {
+  const rollout = { lastRequest: lastRequestOf(situation.record.backups?.move) };
+  if (order?.kind === 'start') return { move: { ...startMove({ ...order, at: situation.now }, situation), rollout } };
+  if (order?.kind !== 'repeat-aside') return null;
+  const { trouble: _, unobservedSince: __, ...move } = order.move;
+  return recordPhase({ ...move, phase: 'aside', since: situation.now, rollout }, situation).nextRecord;
 }
 
 /** As `mayMove`, with what only the controller knows: the constraints in the compose files. */
@@ -172,7 +203,10 @@ function composeConstraintConflict(
  */
 function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | undefined): MovesPlan {
   const work = situation.record.backups?.work;
-  const result = work ? workResultOf(work, situation) : null;
+  const isCleanup = move.phase === 'aside' || move.phase === 'tidy';
+  const timeout = isCleanup && reasonToStopWaiting(move, order?.kind === 'abort', situation);
+  const result = (work && workResultOf(work, situation)) ?? (timeout ? { problem: timeout } : null);
+  const isDeferred = isTidyDeferred(move, situation.now);
   const problem = work && workErrorOf(work, situation);
   const images = checkImages(move, situation);
   if (images.failure?.isCertain) return recordPhase(cancelMove(move, situation.now, images.failure.why), situation);
@@ -183,10 +217,10 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
     return recordPhase(postpone(move, situation.now, order.why), situation);
   // A round of copying does not end, and so the service does not stop, before the images are checked.
   const isWaiting = isRoundOver && (images.isPending || order?.kind === 'wait');
-  const { next, placement, others } = planMove(
-    problem ? { ...move, trouble: problem } : move,
-    observeMove(move, situation, isWaiting ? null : result),
-  );
+  const observation = observeMove(move, situation, isWaiting ? null : result);
+  const plan = planMove(problem ? { ...move, trouble: problem } : move, observation);
+  const { placement, others } = plan;
+  const next = withKeptSnapshot(move, plan, situation);
   const reason = `${move.service} is moving to ${move.to} with its data`;
   const placements = { ...others, ...(placement && { [move.service]: placement }) };
   const steps = situation.swarm.services.flatMap(({ id, name, version }): readonly Step[] => {
@@ -194,7 +228,7 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
     return placement ? [{ kind: 'place-service', service: id, name, version, to: placement, why: reason }] : [];
   });
   if (next.phase === move.phase && next.since === move.since && (work || operationForPhase(move) === null)) {
-    const startSteps = work && result === null ? startWorkSteps(work, situation) : [];
+    const startSteps = work && result === null && !isDeferred ? startWorkSteps(work, situation) : [];
     const state = { move: next, ...(work && { work }) };
     return {
       steps: [...steps, ...startSteps, ...images.steps],
@@ -207,6 +241,21 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
   const emptied = result?.problem === null && renamedOn;
   const { nextRecord, requeueAfterMs } = recordPhase(emptied ? { ...next, emptied } : next, situation);
   return { steps: [...steps, ...standbysFor(next, situation)], nextRecord, requeueAfterMs };
+}
+
+/**
+ * The planned state of a move, unless it was canceled after its final copy and its source has failed. It then ends without
+ * its cleanup, and records the snapshot that remains.
+ */
+function withKeptSnapshot(move: Move, { next, others }: MovePlan, situation: LiveSituation): Move {
+  const { now, record, data } = situation;
+  const { why, finalVersion, copied, awayMs } = next;
+  if (why === undefined || finalVersion === undefined || !copied || awayMs !== undefined) return next;
+  const isEnding = next.phase === 'over' || (move.phase === 'tidy' && Object.keys(others).length === 0);
+  const isTidying = move.phase === 'tidy' && data?.helper.ok && data.helper.value?.id === record.backups?.work?.id;
+  return isEnding && !isTidying && isSourceUnusable(move, situation)
+    ? { ...skipTidy(next, now), keptSnapshot: copied.id }
+    : next;
 }
 
 /** The delay until the move is checked again, in ms. It is shortest early in each phase of the downtime. */
@@ -225,7 +274,8 @@ function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
 }
 
 /** Collects what `planMove` needs from the swarm: the moving services, their tasks, and any reason not to continue. */
-function observeMove(move: Move, { swarm, now }: LiveSituation, result: MoveObservation['result']): MoveObservation {
+function observeMove(move: Move, situation: LiveSituation, result: MoveObservation['result']): MoveObservation {
+  const { swarm, now } = situation;
   const names = servicesInMove(move);
   const movingServices = swarm.services.filter(({ name }) => names.includes(name));
   const entries = movingServices.map((view) => {
@@ -243,6 +293,7 @@ function observeMove(move: Move, { swarm, now }: LiveSituation, result: MoveObse
         .map(({ desired, state }) => ({ service: name, isRunning: desired === 'running' && state === 'running' })),
     ),
     result,
+    isWithoutSource: isFinishingWithoutSource(move, situation),
     obstacle:
       reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ??
       newVolumeUser(move, swarm) ??

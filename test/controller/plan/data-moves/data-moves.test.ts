@@ -97,9 +97,17 @@ describe('an outdated node with data', () => {
     expect(moveIn(withMachine(aRollout(2), W1, { hash: aDesired().pools[0].machineHash }))).toBeUndefined();
   });
 
+  it('pins an unpinned service to the node before any move starts', () => {
+    const labels = { [STACK_LABEL]: 'shop', 'skep.backup': 'none' };
+    const world = withService(aRollout(2), aService('shop_web', { localData: ['files'], labels }));
+    expect(decide(world).steps).toContainEqual(expect.objectContaining({ name: 'shop_web', to: { home: W1 } }));
+    expect(moveIn(world)).toBeUndefined();
+  });
+
   it('S42: moves no other group until the previous one is verified', () => {
     const web = aService('shop_web', {
       localData: ['files'],
+      constraints: [`node.hostname==${W1}`],
       labels: { [STACK_LABEL]: 'shop', 'skep.backup': 'none' },
     });
     const world = withService(withAttempt(withDatabase(aRollout(2), W2)), web);

@@ -3,11 +3,12 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { SKEP } from '../../../../src/model/commands.ts';
+import { withPinnedNode } from '../../../../src/model/policy/pinned-node.ts';
 import { createCliHarness } from '../../../cli/support/cli-context.ts';
 import { put } from '../../../cli/support/status-builder.ts';
 import { aSituation, type Situation, withMachine } from '../../../support/planner/worlds.ts';
 import { runAdvice } from '../../../support/run-advice.ts';
-import { BACKUPS, decide, W1, withDatabase } from './move-world.ts';
+import { BACKUPS, decide, W1, withDatabase, withSwarm } from './move-world.ts';
 
 const M1 = 'demo-managers-0001';
 const outdated = (world: Situation, ...ids: readonly string[]) =>
@@ -40,6 +41,9 @@ it.each([
     0,
   );
   const { spec } = parse(await readFile(join(dir, 'clusters/demo.yaml'), 'utf8'));
-  // Each write of the record defers the launch.
-  expect(decide(decide(decide(worldWith(spec)).next).next).steps).toMatchObject([{ kind: 'grow-pool' }]);
+  // A rollout first pins the service, and each write of the record defers the launch.
+  const edited = worldWith(spec);
+  const services = edited.swarm.services.map((service) => ({ ...service, ...withPinnedNode(service, node) }));
+  const world = rollout ? withSwarm(edited, { services }) : edited;
+  expect(decide(decide(decide(world).next).next).steps).toMatchObject([{ kind: 'grow-pool' }]);
 });

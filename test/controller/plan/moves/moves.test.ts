@@ -72,6 +72,35 @@ describe('a move', () => {
     expect((await service())?.replicas).toBe(1);
   });
 
+  it.each([
+    ['the default', undefined, 40_000],
+    ['its own', 90_000, 120_000],
+  ])('restarts its service on a silent engine only after %s grace period and a margin', async (_, graceMs, waitMs) => {
+    const { sim, w1, w2, ask, until, service } = await aDatabase();
+    const runsService = async () => fail({ kind: 'unreachable', what: w1 });
+    Object.assign(sim.provider.data ?? {}, { runsService, stopTimesOf: async () => ok({ graceMs }) });
+    ask(w2);
+    const { stoppedAt = 0 } = await until('last-copy');
+    ask(w1);
+    await until('return');
+    await sim.clock.step(stoppedAt + waitMs - 1_000 - sim.clock.now());
+    for (let pass = 0; pass < 3; pass++) await sim.pass();
+    expect((await service())?.replicas).toBe(0);
+    await sim.clock.step(1_000);
+    await sim.pass();
+    expect((await service())?.replicas).toBe(1);
+  });
+
+  it('finishes past its limit if an operator started it, and its source is lost after the final copy', async () => {
+    const { sim, w1, w2, ask, until, service } = await aDatabase();
+    ask(w2);
+    await until('last-bring');
+    await sim.acts.removeMachine(sim.cluster, w1 as never);
+    await sim.clock.step(600_000);
+    expect((await until('over')).why).toBeUndefined();
+    expect(await service()).toMatchObject({ replicas: 1, constraints: [`node.hostname==${w2}`] });
+  });
+
   it('returns to the source node when it is canceled or the destination is unschedulable', async () => {
     const { sim, w1, w2, ask, until, service, told } = await aDatabase();
     const here = { replicas: 1, constraints: [`node.hostname==${w1}`] };

@@ -1,0 +1,65 @@
+import { ON_SERVER, SKEP } from '../../../model/commands.ts';
+import { parseReplacedVolume, replacedIdOf, replacedKeyOf } from '../../../model/data/replaced-data.ts';
+import { describeDisplacement } from '../../../model/data/volume-locations.ts';
+import { type Advice, commandStep } from '../../../model/diagnosis.ts';
+import type { LocalDataItem } from '../../../model/swarm/local-data-item.ts';
+import { displacementAdvice } from '../data/displacement-advice.ts';
+import type { Node } from '../nodes.ts';
+import type { LiveSituation } from '../situation.ts';
+
+/** Explains a volume that keeps a node, although no service runs on it there. Each step affects only that volume. */
+
+export interface Leftover {
+  readonly obstacle: string;
+  readonly steps: readonly Advice[];
+}
+
+export function leftoverOf(
+  { kind, name }: LocalDataItem,
+  { machine, member }: Node,
+  situation: LiveSituation,
+): Leftover {
+  const { record, swarm, copies } = situation;
+  const { cluster } = record;
+  const hostname = member?.hostname ?? machine.id;
+  const replaced = parseReplacedVolume(name);
+  if (replaced) {
+    const id = replacedIdOf(machine.id, replacedKeyOf(replaced));
+    return {
+      obstacle: `${name} has data of ${replaced.service} that a restore, an upgrade or a move has replaced`,
+      steps: [
+        commandStep(
+          `check whether you still need the replaced data of ${replaced.service}: `,
+          SKEP.listReplaced(cluster, id),
+        ),
+        commandStep('delete only that replaced data: ', SKEP.removeReplaced(cluster, id)),
+      ],
+    };
+  }
+  for (const service of swarm.services) {
+    const { displaced } = service;
+    if (displaced?.from.includes(hostname) && displaced.volumes.includes(name))
+      return {
+        obstacle: describeDisplacement(service.name, displaced),
+        steps: displacementAdvice(cluster, service, displaced, swarm),
+      };
+  }
+  const copy = copies.find(({ source, disk }) => source === name && disk?.node === hostname);
+  const isOutdated = copy?.mark === 'superseded' || copy?.mark === 'abandoned';
+  // A stopped service, or a job, gets its data back with its next task.
+  const isNeeded = !isOutdated && swarm.services.some(({ localData }) => localData.includes(name));
+  return {
+    obstacle: isOutdated
+      ? `${name} is an earlier copy, and its service now has its data on another node`
+      : `no replicated service on the node uses ${name}`,
+    steps: [
+      kind === 'volume' &&
+        !isNeeded &&
+        commandStep(
+          `if you no longer need ${name}, remove the exited containers that mount it, and run `,
+          ON_SERVER.removeVolume(name),
+          ` on ${hostname}`,
+        ),
+    ],
+  };
+}

@@ -1,0 +1,75 @@
+import { SKEP } from '../../../model/commands.ts';
+import type { Move } from '../../../model/data/move.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
+import type { Hold } from '../../../model/hold.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
+import type { Node } from '../nodes.ts';
+import type { LiveSituation } from '../situation.ts';
+
+/**
+ * Once the final copy is in the repository, a move no longer needs its source. If that node then fails, the snapshot may
+ * be the only copy with every write, and a return to the source would not start the service. So the move finishes.
+ */
+
+/** A server that has rejoined can be listed twice. */
+function memberNamed(hostname: string, { nodes }: LiveSituation): Node | undefined {
+  const named = nodes.filter(({ member }) => member?.hostname === hostname);
+  return named.find(({ member }) => member?.state !== 'down') ?? named[0];
+}
+
+/** A machine that only may be reclaimed, or that the spec no longer lists, can still run a service. */
+const isTerminating = ({ machine: { leaving, instance } }: Node): boolean =>
+  leaving?.cause === 'spot' || leaving?.cause === 'terminating' || instance?.state === 'terminated';
+
+/** Whether the service could not return to the source of its move now. */
+export function isSourceUnusable({ from }: Move, situation: LiveSituation): boolean {
+  const source = memberNamed(from, situation);
+  return source?.member?.state !== 'ready' || source.machine.state === 'stopped' || isTerminating(source);
+}
+
+/** Whether `copied` has every write of the stopped service. An update of the service might have started it. */
+function hasFinalCopy({ phase, service, version, finalVersion }: Move, { swarm }: LiveSituation): boolean {
+  const isUploaded = phase === 'last-bring' || phase === 'start' || (phase === 'last-copy' && finalVersion === version);
+  return isUploaded && swarm.services.some((view) => view.name === service && view.version === version);
+}
+
+/** Whether the move finishes without its source, whatever its limits. */
+export const isFinishingWithoutSource = (move: Move, situation: LiveSituation): boolean =>
+  isSourceUnusable(move, situation) && hasFinalCopy(move, situation);
+
+/** Why such a move cannot finish. Null while the destination exists: one that is down may return before the source. */
+export function reasonDestinationLost({ to }: Move, situation: LiveSituation): string | null {
+  const destination = memberNamed(to, situation);
+  return destination && !isTerminating(destination) ? null : `${to} no longer exists or is being terminated`;
+}
+
+/** The hold for a move that is late without its source, or was canceled and has left its service down. Otherwise null. */
+export function failedSourceHold(move: Move, situation: LiveSituation): Hold | null {
+  const { service, from, to, stoppedAt = 0, limitMs, trouble, keptSnapshot, why, copied } = move;
+  const { record, swarm, now } = situation;
+  const writes = `has every write up to the stop at ${formatUtcTime(stoppedAt)}`;
+  const common = { reason: 'DataMissing', what: `start ${service}` } as const;
+  if (keptSnapshot !== undefined && move.awayMs === undefined && isSourceUnusable(move, situation)) {
+    if (!swarm.services.some(({ name, replicas }) => name === service && replicas)) return null;
+    return {
+      ...common,
+      why: `${from} has failed or is being terminated, and the move to ${to} was canceled: ${why}. The snapshot ${keptSnapshot} in the backup repository ${writes}`,
+      ...clearedBy(
+        `if ${from} still exists, bring it back`,
+        `otherwise save that snapshot with restic before you restore a backup, because the next pruning after a restore removes it`,
+      ),
+    };
+  }
+  if (!isFinishingWithoutSource(move, situation) || (trouble === undefined && now - stoppedAt <= limitMs)) return null;
+  return {
+    ...common,
+    why: `${from} has failed or is being terminated, and the snapshot ${copied?.id} ${writes}, so skep keeps trying to finish the move to ${to}, also past the downtime limit${trouble === undefined ? '' : `: ${trouble}`}`,
+    ...clearedBy(
+      `make sure that ${to} is up, can reach the backup repository and has free disk space`,
+      commandStep(
+        `or cancel the move, which leaves ${service} down until ${from} is back: `,
+        SKEP.move(record.cluster, service, from),
+      ),
+    ),
+  };
+}

@@ -1,0 +1,332 @@
+import { describe, expect, it } from 'vitest';
+import { ok } from '../../../../src/base/result.ts';
+import { SKEP } from '../../../../src/model/commands.ts';
+import { replacedIdOf } from '../../../../src/model/data/replaced-data.ts';
+import type { MachineId } from '../../../../src/model/ids.ts';
+import { pinnedNodeFromConstraints } from '../../../../src/model/policy/pinned-node.ts';
+import { problemsOf } from '../../../../src/model/problems/collect.ts';
+import type { ServiceData } from '../../../../src/providers/service-data.ts';
+import { snapshotsIn } from '../../../../src/providers/simulated/data-work.ts';
+import type { World } from '../../../../src/providers/simulated/world.ts';
+import { app, HOME, labelled, postgres } from '../data/data-cluster.ts';
+import { aShop, DATABASE, FILES } from './shop.ts';
+
+/** Nodes and work that fail during a rollout with `moveData`, in a simulated cluster with one worker. */
+
+const MINUTE = 60_000;
+
+async function aRollout(services: object = DATABASE, spec: object = {}) {
+  const shop = await aShop(services, 1);
+  const { sim } = shop;
+  const world = () => sim.worlds.read(sim.cluster);
+  const data = sim.provider.data as ServiceData;
+  const observe = data.observe.bind(data);
+  const move = () => world()?.record?.backups?.move;
+  const serviceNamed = (name: string) => world()?.swarms[0]?.services.find((service) => service.name === name);
+  const tasksOf = (name: string) =>
+    world()?.swarms[0]?.tasks.filter(
+      ({ service, state }) => service === serviceNamed(name)?.id && state === 'running',
+    ) ?? [];
+  return {
+    ...{ ...shop, world, move, serviceNamed, tasksOf },
+    source: shop.first.find((id) => id.includes('web')) as MachineId,
+    destination: () => shop.machines().find((id) => !shop.first.includes(id)) as MachineId,
+    start: (machine = 'second') => shop.commit(machine, {}, spec),
+    pin: (name = 'shop_db') => pinnedNodeFromConstraints({ constraints: serviceNamed(name)?.constraints ?? [] }),
+    snapshots: () => world()?.copies?.map(({ id }) => id) ?? [],
+    async wait(ms: number) {
+      const end = sim.clock.now() + ms;
+      await shop.until(() => sim.clock.now() >= end);
+    },
+    /** Gives the work of a phase this result instead of its own, until the returned function is called. Null: it hangs. */
+    override(phase: string, result: { problem: string } | null) {
+      data.observe = async (...args) => {
+        const helper = await observe(...args);
+        return helper.ok && helper.value && move()?.phase === phase ? ok({ ...helper.value, result }) : helper;
+      };
+      return () => Object.assign(data, { observe });
+    },
+  };
+}
+
+describe('a source that fails after the final copy', () => {
+  it.each(['destroyed', 'cut off', 'reclaimed'] as const)('does not cancel the move if it is %s', async (how) => {
+    const shop = await aRollout();
+    const { acts, cluster, clock } = shop.sim;
+    shop.start();
+    await shop.untilPhase('last-bring');
+    const destination = shop.destination();
+    const repair = shop.override('last-bring', null);
+    if (how === 'destroyed') await acts.removeMachine(cluster, shop.source);
+    else if (how === 'cut off') await acts.cutOff(cluster, shop.source);
+    else await acts.announce(cluster, shop.source, { cause: 'spot', at: clock.now() + 2 * MINUTE });
+    await shop.wait(7 * MINUTE);
+    expect(shop.status().holds.map(({ reason }) => reason)).toContain('DataMissing');
+    expect(JSON.stringify(problemsOf(shop.status()))).not.toContain('skep restore');
+    repair();
+    await shop.untilPhase('over');
+    expect([shop.move()?.why, shop.pin(), shop.tasksOf('shop_db').length]).toEqual([undefined, destination, 1]);
+  });
+
+  it('leaves the move to repeat a failed download with the same snapshot, also one that failed before', async () => {
+    const shop = await aRollout();
+    shop.start();
+    const repair = shop.override('last-bring', { problem: 'the repository is busy' });
+    await shop.until(() => shop.move()?.phase === 'last-copy' && shop.move()?.finalCopies === 2);
+    const snapshot = shop.move()?.copied?.id;
+    await shop.sim.acts.removeMachine(shop.sim.cluster, shop.source);
+    await shop.wait(20 * MINUTE);
+    expect(shop.status().holds[0]?.why).toContain('the repository is busy');
+    expect(shop.move()?.failures).toBeGreaterThan(5);
+    expect(shop.move()?.failures).toBeLessThan(30);
+    repair();
+    await shop.untilPhase('over');
+    expect([shop.move()?.copied?.id, shop.pin()]).toEqual([snapshot, shop.destination()]);
+  });
+
+  it.each(['abort', 'move', 'lost destination'] as const)('keeps and names the snapshot after: %s', async (cause) => {
+    const shop = await aRollout();
+    const { acts, cluster } = shop.sim;
+    shop.start();
+    await shop.untilPhase('last-bring');
+    const snapshot = shop.move()?.copied?.id ?? '';
+    const destination = shop.destination();
+    shop.override('last-bring', null);
+    await acts.removeMachine(cluster, shop.source);
+    await shop.wait(MINUTE);
+    if (cause === 'lost destination') await acts.removeMachine(cluster, destination);
+    else shop.ask(cause, cause === 'move' ? { service: 'shop_db', to: shop.source } : {});
+    await shop.untilPhase('over');
+    await shop.wait(5 * MINUTE);
+    expect(shop.snapshots()).toContain(snapshot);
+    expect(shop.status().holds.find(({ reason }) => reason === 'DataMissing')?.why).toContain(snapshot);
+  });
+
+  it('keeps the snapshot if the move is canceled before the swarm has noticed the failure', async () => {
+    const shop = await aRollout();
+    shop.start();
+    await shop.untilPhase('last-bring');
+    const snapshot = shop.move()?.copied?.id;
+    await shop.sim.acts.cutOff(shop.sim.cluster, shop.source);
+    shop.ask('abort');
+    await shop.untilPhase('over');
+    expect([shop.move()?.keptSnapshot, shop.snapshots()]).toEqual([snapshot, expect.arrayContaining([snapshot])]);
+  });
+
+  it('is not assumed: with a healthy source, a cancellation removes the snapshot and the new node', async () => {
+    const shop = await aRollout();
+    shop.start();
+    await shop.untilPhase('last-bring');
+    const snapshot = shop.move()?.copied?.id;
+    shop.override('last-bring', null);
+    await shop.untilHeld();
+    expect([shop.pin(), shop.machines()]).toEqual([shop.source, shop.first]);
+    expect(shop.snapshots()).not.toContain(snapshot);
+  });
+});
+
+describe('the services of a source', () => {
+  const UNPINNED = { ...DATABASE, web: app('uploads', labelled({ 'skep.backup': 'files' })) };
+
+  it('are pinned without a restart before the new node is launched, and stay pinned through a release', async () => {
+    const shop = await aRollout(UNPINNED);
+    const tasks = () => ['shop_db', 'shop_web'].flatMap(shop.tasksOf).map(({ id }) => id);
+    const before = tasks();
+    shop.start();
+    await shop.until(shop.destination);
+    expect([shop.pin(), shop.pin('shop_web'), tasks()]).toEqual([shop.source, shop.source, before]);
+    shop.commit('second', {}, {}, { ...UNPINNED, db: postgres('rows', { environment: { A: '1' } }) });
+    await shop.until(() => shop.tasksOf('shop_db').some(({ id }) => !before.includes(id)));
+    expect(shop.pin()).toBe(shop.source);
+    await shop.untilReady();
+    expect(shop.moved().sort()).toEqual(['shop_rows', 'shop_uploads']);
+  });
+
+  it('are not pinned on a node that is blocked', async () => {
+    const shop = await aRollout();
+    await shop.sim.acts.runContainer(shop.sim.cluster, shop.source, 'stray');
+    shop.start();
+    await shop.untilHeld();
+    expect(shop.pin()).toBeNull();
+  });
+
+  it.each([
+    ['one-shot', { deploy: { mode: 'replicated-job' } }],
+    ['scheduled', labelled({ 'skep.schedule': '0 4 * * *' }, { replicas: 0, restart_policy: { condition: 'none' } })],
+  ])('move although a %s job shares their volume', async (_, job) => {
+    const shop = await aRollout({ web: UNPINNED.web, job: app('uploads', job) });
+    expect(shop.serviceNamed('shop_job')?.labels).toHaveProperty(['skep.pin']);
+    shop.start();
+    await shop.untilReady();
+    expect([shop.moved(), shop.machines().includes(shop.source)]).toEqual([['shop_uploads'], false]);
+  });
+});
+
+describe("a rollout's move whose work cannot be observed", () => {
+  it('is canceled after ten minutes, with a hold and an alert, and its new node is removed', async () => {
+    const shop = await aRollout();
+    shop.start('refuses-data-work');
+    await shop.untilPhase('bring');
+    const since = shop.sim.clock.now();
+    await shop.untilPhase('over');
+    expect(Math.round((shop.sim.clock.now() - since) / MINUTE)).toBe(10);
+    expect(await shop.untilHeld()).toMatchObject([
+      { reason: 'ReplacementHeld', why: expect.stringContaining('Permission denied') },
+    ]);
+    await shop.wait(15 * MINUTE);
+    expect([[...shop.seen.alerts], shop.machines()]).toEqual([expect.arrayContaining(['ReplacementHeld']), shop.first]);
+  });
+
+  it('continues if an answer interrupts the failures', async () => {
+    const shop = await aRollout();
+    shop.start();
+    const repair = shop.override('bring', null);
+    await shop.untilPhase('bring');
+    for (const refuses of [true, false, true, false]) {
+      await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.destination(), refuses);
+      await shop.wait(refuses ? 8 * MINUTE : MINUTE);
+    }
+    repair();
+    await shop.untilReady();
+    expect([shop.moved(), shop.seen.moves.size]).toEqual([['shop_rows'], 1]);
+  });
+
+  it('ends at once after skep abort', async () => {
+    const shop = await aRollout();
+    shop.start('refuses-data-work');
+    await shop.untilPhase('bring');
+    const since = shop.sim.clock.now();
+    shop.ask('abort');
+    await shop.untilPhase('over');
+    expect(shop.sim.clock.now() - since).toBeLessThan(MINUTE);
+  });
+
+  it('offers to discard a destination that has only its download', async () => {
+    const shop = await aRollout();
+    shop.start();
+    await shop.until(() => shop.move()?.rounds === 1);
+    const destination = shop.destination();
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, destination);
+    const [hold] = await shop.untilHeld();
+    expect(hold?.nextSteps?.at(-1)?.command).toContain(`skep.data=discard ${destination}`);
+    await shop.sim.acts.labelByHand(shop.sim.cluster, destination, { 'skep.data': 'discard' });
+    shop.ask('retry', { subject: 'rollout' });
+    await shop.until(() => !shop.machines().includes(destination));
+    expect([shop.pin(), shop.moved()]).toEqual([shop.source, []]);
+  });
+});
+
+describe("a rollout's move whose copy hangs", () => {
+  it('is named by an overdue backup, and is canceled after a day, so that backups continue', async () => {
+    const shop = await aRollout({ db: postgres('rows', labelled({ 'skep.backup.every': '1h' })) });
+    shop.start();
+    shop.override('copy', null);
+    await shop.untilPhase('copy');
+    await shop.wait(MINUTE);
+    await shop.sim.clock.step(23 * 60 * MINUTE);
+    await shop.wait(MINUTE);
+    expect(problemsOf(shop.status()).find(({ reason }) => reason === 'BackupOverdue')).toMatchObject({
+      cause: expect.stringContaining('the move of shop_db'),
+      nextSteps: [{ command: SKEP.abort('demo') }],
+    });
+    expect([shop.move()?.phase, shop.status().holds]).toEqual(['copy', []]);
+    await shop.sim.clock.step(60 * MINUTE);
+    expect(await shop.untilHeld()).toMatchObject([{ why: expect.stringContaining('within a day') }]);
+    await shop.until(() => shop.status().backups?.[0]?.state === 'Good');
+  });
+});
+
+describe('a service that never starts on the destination', () => {
+  const wayBack = (source: string) => expect.objectContaining({ command: SKEP.move('demo', 'shop_db', source) });
+
+  it('has the way back before its first alert is sent', async () => {
+    const shop = await aRollout();
+    shop.start('data-never-starts');
+    await shop.until(() => shop.seen.alerts.size > 0);
+    const problem = problemsOf(shop.status()).find(({ reason }) => reason === 'ServiceDown');
+    expect(problem?.nextSteps?.[0]).toEqual(wayBack(shop.source));
+    shop.ask('move', { service: 'shop_db', to: shop.source, limitMs: 5 * MINUTE });
+    await shop.until(() => shop.pin() === shop.source && shop.tasksOf('shop_db').length === 1);
+  });
+
+  it('has it in a hold once maxDowntime has passed', async () => {
+    const shop = await aRollout();
+    shop.commit('data-never-starts', { maxDowntime: '3m' });
+    await shop.until(() => shop.status().holds.length > 0);
+    expect(Math.floor((shop.sim.clock.now() - (shop.move()?.stoppedAt ?? 0)) / MINUTE)).toBe(3);
+    expect(shop.status().holds[0]?.nextSteps).toContainEqual(wayBack(shop.source));
+  });
+});
+
+describe('a volume that is left on a source', () => {
+  const commandsOf = ({
+    nextSteps = [],
+  }: {
+    nextSteps?: readonly { command?: string | undefined }[] | undefined;
+  } = {}) => nextSteps.flatMap(({ command }) => command ?? []);
+
+  it('is set aside by skep retry --rollout if that failed, and the move is then verified', async () => {
+    const shop = await aRollout();
+    shop.start();
+    await shop.untilPhase('start');
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.source);
+    const holds = await shop.untilHeld();
+    expect(holds).toMatchObject([{ why: expect.stringContaining('Permission denied') }]);
+    expect(commandsOf(holds[0])).toEqual([SKEP.retry('demo', 'rollout')]);
+    // A retry that fails again is held again.
+    shop.ask('retry', { subject: 'rollout' });
+    await shop.untilPhase('aside');
+    expect(await shop.untilHeld()).toMatchObject([{ why: holds[0]?.why }]);
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.source, false);
+    shop.ask('retry', { subject: 'rollout' });
+    await shop.until(() => shop.world()?.record?.data?.volumes.shop_rows?.some(({ unverified }) => unverified));
+    await shop.untilReady();
+    expect(shop.machines()).not.toContain(shop.source);
+  });
+
+  it('gets skep replaced if a restore has replaced it, and no step that discards the live database', async () => {
+    const shop = await aRollout();
+    const { sim } = shop;
+    const [snapshot] = snapshotsIn(shop.world() as World);
+    shop.ask('restore', { service: 'shop_db', ...(snapshot && { snapshot }) });
+    await shop.until(() => shop.status().backupRequests?.[0]?.state === 'Succeeded');
+    shop.start();
+    await shop.wait(5 * MINUTE);
+    const [hold] = await shop.untilHeld();
+    expect(hold?.release).not.toContain('discard');
+    const replaced = await sim.provider.data?.listReplaced(
+      { cluster: sim.cluster } as never,
+      shop.source,
+      {} as never,
+      new AbortController().signal,
+    );
+    const key = (replaced?.ok && replaced.value[0]?.key) || '';
+    expect(commandsOf(hold).at(-1)).toBe(SKEP.removeReplaced('demo', replacedIdOf(shop.source, key)));
+    await sim.provider.data?.removeReplaced(
+      { cluster: sim.cluster } as never,
+      shop.source,
+      {} as never,
+      key,
+      new AbortController().signal,
+    );
+    await shop.untilReady();
+    expect(shop.moved()).toEqual(['shop_rows']);
+  });
+
+  it('gets its own removal if no service uses it', async () => {
+    const shop = await aRollout({ db: postgres('rows', labelled(HOME)), web: app('uploads', labelled(FILES)) });
+    shop.commit('first', {}, {}, { db: postgres('rows', labelled(HOME)) });
+    await shop.until(() => {
+      const { change } = shop.status().stacks?.[0] ?? {};
+      if (change) shop.ask('confirm-change', { change });
+      return !shop.serviceNamed('shop_web');
+    });
+    shop.commit('second', {}, {}, { db: postgres('rows', labelled(HOME)) });
+    await shop.wait(2 * MINUTE);
+    const [hold] = await shop.untilHeld();
+    expect(hold?.release).not.toContain('discard');
+    expect(commandsOf(hold).at(-1)).toBe('docker volume rm shop_uploads');
+    await shop.sim.acts.removeVolume(shop.sim.cluster, shop.source, 'shop_uploads');
+    await shop.untilReady();
+  });
+});
