@@ -12,7 +12,10 @@ export const addUninstall: AddCommand = ({ register, context, action }) => {
       "Remove the controller from a swarm's managers, and their SSH keys from all servers. The swarm keeps running, and another controller can manage it.",
     )
     .argument('<name>', 'the cluster')
-    .option('--skip-unreachable', 'continue without the servers that do not respond, and exit 1')
+    .option(
+      '--skip-unreachable',
+      'continue without the servers that do not respond, even if only they have the current files, and exit 1',
+    )
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, flags: Flags) => {
