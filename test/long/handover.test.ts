@@ -124,15 +124,15 @@ describe('the exchange of the only manager', () => {
     expect((await reportOn(site, 's1'))?.version).not.toMatch(/^0\.12\./);
     expect(await on('s1', `cat ${DATA}/files/current/project/prod.yaml`)).toContain('name: s1');
     const { text } = await site.skep('plan', 'prod');
-    expect(text).toMatch(/promote s2.*demote s1/s);
+    expect(text).toMatch(/promotes s2.*demotes s1/s);
   });
 
   it('is held if the successor cannot get a controller, until the edit is reverted', async () => {
     await on('s2', 'mv /usr/bin/setpriv /usr/bin/setpriv.off');
-    expect(await succeed(['push'])).toMatch(/Warning: .*\n.*s2: setpriv is missing/);
+    expect.soft(await succeed(['push'])).toMatch(/Warning: .*\n.*s2: setpriv is missing/);
     await expect.poll(status, { timeout: 180_000, interval: 3_000 }).toMatch(/installation failed: setpriv is missing/);
     const held = await status();
-    expect(held).toContain('both servers must stay on');
+    expect.soft(held).toContain('both servers must stay on');
     expect([await managersOn('s1'), (await reportOn(site, 's1'))?.role]).toEqual(['s1\ns2', 'leader']);
     declare('s1', ['s2', 's3']);
     await runAdvice(held, SKEP.push('prod'), typeOnLaptop(site));
@@ -144,12 +144,12 @@ describe('the exchange of the only manager', () => {
   it('finishes although the leader is killed after the promotion', async () => {
     declare('s2', ['s3']);
     const since = Date.now();
-    expect(await succeed(['push'])).not.toContain('Warning');
+    expect.soft(await succeed(['push'])).not.toContain('Warning');
     await eventually('s2 is promoted', 60_000, async () => (await managersOn('s1')).includes('s2'));
     await on('s1', `systemctl kill --signal KILL ${UNIT}`);
     await expectHandedOver('s1', 's2');
     printFigure('from the push until the old manager has no copy', Date.now() - since);
-    expect((await logOn(site, 's1', since)).filter(({ code }) => code === 'SKP407')).toHaveLength(1);
+    expect.soft((await logOn(site, 's1', since)).filter(({ code }) => code === 'SKP407')).toHaveLength(1);
     writeShop('two');
     await succeed(['push']);
     await expectDeployed('s2', 'two');
@@ -182,8 +182,8 @@ describe('the exchange of the only manager', () => {
     const refused = await site.skep('uninstall', 'prod', '--yes-i-know', 'prod');
     const unreachable = await status();
     await on('s3', 'systemctl start ssh');
-    expect(refused).toMatchObject({ code: 1, text: expect.stringContaining('cannot save them') });
-    expect(unreachable).toContain('The controller last ran on s3');
+    expect.soft(refused).toMatchObject({ code: 1, text: expect.stringContaining('cannot save them') });
+    expect.soft(unreachable).toContain('The controller last ran on s3');
 
     await on('s2', 'mv /usr/bin/setpriv.off /usr/bin/setpriv');
     await runAdvice(held, SKEP.install('prod'), typeOnLaptop(site, ...(await installFlags())));

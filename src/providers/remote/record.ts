@@ -93,6 +93,12 @@ export function createRecords(options: RecordsOptions): HostRecords {
     if (record?.ok) updateLostManagers(cluster, record.value);
   }
 
+  async function hadSwarm(cluster: ClusterName): Promise<boolean> {
+    const copy = await copies.storedCopy(cluster);
+    const record = copy && readRecord(cluster, copy.text);
+    return record?.ok === true && record.value.swarmId !== null;
+  }
+
   /**
    * Returns the first manager whose swarm has the record. Otherwise, once all have responded, returns a manager of any
    * swarm, or null if no host is in a swarm. While a host is unreachable, skep cannot conclude that there is no record.
@@ -113,12 +119,14 @@ export function createRecords(options: RecordsOptions): HostRecords {
       );
     const found = await askAll(holders);
     if (found.ok) return found;
-    // An edit has moved all managers to other pools, and their successors are still workers.
+    // An edit has moved all managers to other pools, and their successors are still workers, or have not joined yet.
     const rest = sshMachines
       .of(cluster)
       .flatMap(({ line: { name } }) => (lost.get(cluster)?.has(name) ? [] : (name as MachineId)))
       .filter((machine) => !holders.includes(machine));
-    const moved = workers.length > 0 && rest.length > 0 ? await askAll(rest) : null;
+    const isOutside = found.problem.every((miss) => miss === 'no swarm');
+    const mayHaveMoved = rest.length > 0 && (workers.length > 0 || (isOutside && (await hadSwarm(cluster))));
+    const moved = mayHaveMoved ? await askAll(rest) : null;
     if (moved?.ok) return moved;
     const problems = found.problem.filter((miss): miss is Problem => miss !== 'no swarm' && 'kind' in miss);
     const problem = problems.find(({ kind }) => kind === 'no-leader') ?? problems[0];

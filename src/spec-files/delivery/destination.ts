@@ -98,8 +98,11 @@ export async function publishLayer(
     : stored
       ? ''
       : `\n${destination.name} has no files at all, so afterwards run ${SKEP.deploy(cluster)} with the secret files for each released stack, and ${SKEP.install(cluster)} with the flags of the first installation, such as --notify-file and --git.`;
+  const former = stored
+    ? ''
+    : ' If a former manager still has them, start it, restore its entry in the spec, and run this command again.';
   throw new LostPush(
-    `${destination.name} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}${releases}\nThat removes any entries that your spec lacks. If several repositories share the cluster, first add their entries to it.`,
+    `${destination.name} lacks the files that ${author} pushed last. Nothing was sent.${former} If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}${releases}\nThat removes any entries that your spec lacks. If several repositories share the cluster, first add their entries to it.`,
     result.current?.digest ?? null,
   );
 }

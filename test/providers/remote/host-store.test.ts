@@ -28,3 +28,13 @@ it("a restarted controller knows a host's member ID, even if it read the spec fi
   await after.store.load(DEMO);
   expect(after.places.find(DEMO, 'w1' as MachineId)?.node).toBe('id-w1');
 });
+
+it('a command knows the managers that it last reached, also if the spec and the store lack them', async () => {
+  const hosts = aHostsSpec().spec.hosts as HostsBlock;
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
+  places.declare(DEMO, { ...hosts, machines: hosts.machines.slice(1) });
+  await createHostStore(createDirectoryStore('/nonexistent'), places, async () => hosts.machines.slice(0, 2)).load(
+    DEMO,
+  );
+  expect(['m1', 'm2'].map((name) => places.find(DEMO, name as MachineId)?.isDeclared)).toEqual([false, true]);
+});

@@ -43,6 +43,7 @@ interface FakeHost {
   readonly volumes: Map<string, Labels>;
   /** No Docker was ever there. */
   isBare?: boolean;
+  isWorker?: boolean;
 }
 
 const CLUSTER = 'demo' as ClusterName;
@@ -82,6 +83,7 @@ function answerOf(host: FakeHost, { method, path, query, body }: EngineCall): un
   }
   if (host.swarm.id === '')
     throw new EngineError(503, 'This node is not a swarm manager. Use "docker swarm init" or "docker swarm join"');
+  if (host.isWorker) throw new EngineError(503, "This node is not a swarm manager. Worker nodes can't be used to view");
   if (!host.swarm.hasLeader) throw new EngineError(500, 'The swarm does not have a leader');
 
   if (method === 'GET') return host.swarm.configs;
@@ -152,6 +154,25 @@ it("the record can be written without a leader or the first manager, and superse
   rmSync(directory, { recursive: true });
   expect(await readAnew()).toBe(2);
 });
+
+it.each<[string, Partial<FakeHost>]>([
+  ['a worker', { isWorker: true }],
+  ['in no swarm', { swarm: { id: '', configs: [], hasLeader: false } }],
+])(
+  'the record stays in the swarm if all managers move to other pools, and their successor is %s',
+  async (_, successor) => {
+    const own = records();
+    await own.swap(CLUSTER, null, aNth(1), signal);
+    Object.assign(hosts.m3, successor);
+    const spec = aHostsSpec();
+    const machines = spec.spec.hosts?.machines
+      .slice(0, 3)
+      .map((line) => ({ ...line, pool: line.name === 'm3' ? 'managers' : 'web' }));
+    const edited = { ...spec, spec: { ...spec.spec, hosts: { ...spec.spec.hosts, machines } as HostsBlock } };
+    await own.swap(CLUSTER, 1, aNth(2, { spec: edited }), signal);
+    expect(inSwarm(hosts.m1)).toBe('2');
+  },
+);
 
 it('the record is not read from managers that the swarm was recovered without', async () => {
   const own = records();

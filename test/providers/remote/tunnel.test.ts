@@ -73,6 +73,7 @@ describe('the ssh arguments', () => {
     expect(greetingArgs(target, session)).toContain('StrictHostKeyChecking=accept-new');
     const { name: _, ...nameless } = target;
     expect(greetingArgs(nameless, session)).toContain('StrictHostKeyChecking=yes');
+    expect(greetingArgs({ ...target, needsKnownKey: true }, session)).toContain('StrictHostKeyChecking=yes');
   });
 });
 

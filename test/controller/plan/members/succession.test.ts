@@ -11,7 +11,7 @@ import type { ClusterRecord, Intent } from '../../../../src/model/record.ts';
 import { describeStep } from '../../../../src/model/step.ts';
 import type { Member, SwarmView } from '../../../../src/model/swarm/swarm-view.ts';
 import { hostsSeen } from '../../../support/hosts/hosts-world.ts';
-import { anInfrastructure, asManager, SOURCE, START } from '../../../support/planner/builders.ts';
+import { anInfrastructure, aService, asManager, aTask, SOURCE, START } from '../../../support/planner/builders.ts';
 import { FACTS } from '../../../support/planner/worlds.ts';
 import { documentOf } from '../../../support/release/formats.ts';
 
@@ -28,6 +28,7 @@ function specOf(managers: readonly string[], workers: readonly string[]) {
       spec: {
         ...{ provider: 'hosts', controller: { runsOn: 'Managers' }, hosts: { machines: entries } },
         managers: { count: managers.length },
+        backups: { to: 'rest:http://store/', env: 'backup.env' },
         workers: workers.length > 0 ? [{ name: 'web', count: workers.length }] : [],
       },
     }),
@@ -43,6 +44,7 @@ interface Edit {
   readonly members?: Readonly<Record<string, Partial<Member>>>;
   readonly machines?: Readonly<Record<string, Partial<Machine>>>;
   readonly record?: Partial<ClusterRecord>;
+  readonly swarm?: Partial<SwarmView>;
 }
 
 /** A healthy swarm whose controller has accepted an edit of its servers. */
@@ -70,7 +72,7 @@ function afterEdit({ servers, managers, workers = [], promoted = [], ...changes 
   }));
   const observed: Observed = {
     ...labelled,
-    swarm: { ok: true, value: { ...swarm, members } },
+    swarm: { ok: true, value: { ...swarm, members, ...changes.swarm } },
     record: { ok: true, value: { ...adoptedRecord(desired, swarm, FACTS, START), ...changes.record } },
     infrastructure: { ok: true, value: anInfrastructure(machines) },
   };
@@ -162,6 +164,22 @@ describe('a handover', () => {
       record: { health: [{ kind: 'bad', machine: 'm3' as Machine['id'], pool: 'managers', at: START - 60 * MINUTE }] },
     });
     expect(roleChanges(plan(ready('m1', 'm2')))).toEqual(['demote m3']);
+  });
+
+  it('is held with every move that remains while the old manager has data', () => {
+    const names = [...'abcdefg'].map((letter) => `shop_${letter}`);
+    const { plan } = afterEdit({
+      ...EXCHANGE,
+      machines: { m1: { localData: names.map((name) => ({ kind: 'volume', name })) } },
+      swarm: {
+        services: names.map((name) => aService(name, { localData: [name] })),
+        tasks: names.map((name) => aTask(name, 'node-m1')),
+      },
+    });
+    const held = plan(ready('m1', 's2'));
+    const commands = held.holds.flatMap(({ nextSteps }) => nextSteps.filter(({ losesData }) => !losesData));
+    expect(roleChanges(held)).toEqual([]);
+    expect(commands.map(({ command }) => command)).toEqual(names.map((name) => SKEP.move('demo', name, 's2')));
   });
 
   it('starts no reboot', () => {
