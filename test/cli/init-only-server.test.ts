@@ -48,6 +48,7 @@ async function aShop(workers: readonly string[] = []): Promise<Site> {
   const site = await anInitSite(['s1'], workers);
   const https = { acme: { email: 'you@shop.test' } };
   await editSpec(site, { stacks: [SHOP], https, backups: BACKUPS, swarm: { addressPools: ['10.77.0.0/16'] } });
+  site.world.version = '0.13.0';
   await put(site.dir, 'clusters/prod-backup.env', 'RESTIC_PASSWORD=made-up\n');
   await put(site.dir, 'compose.yaml', stringify(COMPOSE));
   await put(site.dir, 'public.env', 'A=1\n');
@@ -106,17 +107,18 @@ describe('skep init --replace for a running only manager', () => {
     expect(site.stderr.text()).toMatch(/bind mount.*shop_mail.*DNS.*delete the entry of s1/s);
   });
 
-  it('prints what remains once the new server has joined, and first sets up backups if there are none', async () => {
+  it('prints what remains once the new server has joined, and first an upgrade and backups if they are needed', async () => {
     const site = await aShop(['s2']);
     site.world.status = { volumes };
+    site.world.version = '0.12.0';
     await editSpec(site, { backups: undefined });
     await expectRefusal(site, 'set pool: managers in that of s2', 'init s2 --replace s1');
     expect(
       site.stderr
         .text()
         .match(/(?<=^ +)skep .*/gm)
-        ?.slice(0, 2),
-    ).toEqual([SKEP.firstBackup('prod', 'REPOSITORY'), SKEP.move('prod', 'shop_db', 's2')]);
+        ?.slice(0, 3),
+    ).toEqual([SKEP.install('prod'), SKEP.firstBackup('prod', 'REPOSITORY'), SKEP.move('prod', 'shop_db', 's2')]);
   });
 
   it('refuses the server itself', async () => {

@@ -2,7 +2,10 @@ import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { isBind } from '../../model/data/volumes.ts';
 import { MANAGERS } from '../../model/ids.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import { filesOf } from '../../model/installed/file-set.ts';
+import { compareVersions } from '../../model/swarm/engine-bugs.ts';
+import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
+import type { InstalledController } from './installed-controller.ts';
 
 interface Exchange {
   readonly spec: ClusterSpec;
@@ -12,9 +15,12 @@ interface Exchange {
   readonly old: string;
   /** The SSH destination of its successor. */
   readonly destination: string;
-  /** Null if no controller has reported one. */
-  readonly status: ClusterStatus | null;
+  /** Null if it could not be read. */
+  readonly controller: InstalledController | null;
 }
+
+/** An earlier controller gives up its manager before the successor can lead. */
+const MIN_VERSION = '0.13.0';
 
 /** The groups of services that share volumes. A move takes a whole group. */
 function groupsOf(users: readonly (readonly string[])[]): readonly (readonly string[])[] {
@@ -27,7 +33,9 @@ function groupsOf(users: readonly (readonly string[])[]): readonly (readonly str
 }
 
 /** The steps that remain to move a site from its running only manager to another server. Pure. */
-export function describeExchange({ spec: { metadata, spec }, file, old, destination, status }: Exchange): string[] {
+export function describeExchange({ spec: { metadata, spec }, file, old, destination, controller }: Exchange): string[] {
+  const { status = null, version = null, fileSet } = controller ?? {};
+  const git = fileSet && gitSourceIn(filesOf(fileSet));
   const cluster = metadata.name;
   const successor = spec.hosts?.machines.find(({ ssh }) => ssh === destination);
   const target = successor?.name ?? 'NEW';
@@ -40,6 +48,10 @@ export function describeExchange({ spec: { metadata, spec }, file, old, destinat
   );
   const services = groups.flatMap((group) => (withBinds.includes(group) ? [] : group.slice(0, 1)));
   const steps = [
+    compareVersions(version ?? '0', MIN_VERSION) < 0 && [
+      `Upgrade the controller, which needs skep ${MIN_VERSION} for the handover:`,
+      SKEP.install(cluster),
+    ],
     !successor && ['Add the new server. NEW stands for its host name below:', SKEP.init(destination, cluster)],
     groups.length > 0 &&
       !spec.backups && ['Set up backups, through which the data moves:', SKEP.firstBackup(cluster, 'REPOSITORY')],
@@ -55,7 +67,7 @@ export function describeExchange({ spec: { metadata, spec }, file, old, destinat
       `In ${file}, delete the entry of ${old}, set pool: ${MANAGERS} in that of ${target}, and lower the count of the pool ${successor?.pool ?? 'workers'} by 1.`,
     ],
     [
-      'Send the spec, and leave both servers on until the wait has ended:',
+      `${git ? `Push that edit to the branch ${git.branch}. Then send` : 'Send'} the spec, and leave both servers on until the wait has succeeded:`,
       SKEP.push(cluster),
       SKEP.waitUntilReady(cluster),
     ],

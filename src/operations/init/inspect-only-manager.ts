@@ -129,7 +129,7 @@ async function describeRunning(only: OnlyManager, failure: UnreachableServer | n
     ]);
   return refusal([
     failure ? `${responds}, but the login fails: ${failure.detail}` : `${responds}.`,
-    ...describeExchange({ spec, file, old: name, destination, status: controller?.status ?? null }),
+    ...describeExchange({ spec, file, old: name, destination, controller: controller ?? null }),
     `${powerOff}.`,
   ]);
 }

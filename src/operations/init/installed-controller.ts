@@ -11,7 +11,7 @@ import { compareVersions } from '../../model/swarm/engine-bugs.ts';
 import type { InitDeps } from './connect.ts';
 import { refusal } from './facts.ts';
 
-interface InstalledController {
+export interface InstalledController {
   readonly fileSet: FileSet;
   /** Null if no copy is running. */
   readonly version: string | null;
