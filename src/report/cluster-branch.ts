@@ -61,6 +61,8 @@ export function statusReasonOf(status: ClusterStatus): string {
   const { complaints } = status;
   const summary = summaryOf(status);
   const ready = status.conditions.find(({ type }) => type === 'Ready');
+  // The hold of a maintenance window says nothing about a missing node.
+  if (status.apartFromWindow && status.apartFromWindow.phase !== 'Ready') return status.apartFromWindow.because;
   if (holdsOf(status).some(({ reason }) => reason === ready?.reason)) return '';
   if (complaints.length === 0 || ready?.reason !== 'SpecInvalid') return summary;
   return summary.replace(ready.message, describeInvalidSpec(complaints.length, status.phase !== 'Pending'));

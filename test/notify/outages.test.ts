@@ -180,6 +180,17 @@ describe('an outage', () => {
     ]);
   });
 
+  it('of a site is not resolved when that site is stopped, which is notified once', () => {
+    const [url, since] = ['https://shop.test/', '2027-01-01T00:00:00.000Z'];
+    const check = { stack: 'shop', url, route: true, state: 'Failing', because: 'status 502', since } as const;
+    const notice = { kind: 'SiteStopped', subject: { kind: 'Site', name: url }, what: 'stopped', cure: '' } as const;
+    const stopped: Fields = { httpChecks: [{ ...check, verdict: 'Stopped' }], notices: [notice] };
+    expect(told([200, { httpChecks: [check] }], [3_600, stopped])).toEqual([
+      `120: SiteDown ${url}`,
+      `320: SiteStopped ${url}`,
+    ]);
+  });
+
   it('that skep has rolled back is notified at once, with a command', () => {
     const rollback = { at: '2027-01-01T00:00:00.000Z', by: null, isComplete: true };
     const [alert] = messagesFor([60, { stacks: [{ ...stack('shop', 'RolledBack'), rollback }] }]);

@@ -43,10 +43,11 @@ async function upgraded(at: number, deeds: readonly (readonly [at: number, deed:
     done: world?.machines.filter(({ engineVersion }) => engineVersion === '28.5.2').map(({ id }) => id),
     aside: world?.swarms[0]?.members.filter((m) => m.availability !== 'active' || m.state !== 'ready'),
     holds: [...(trace.end?.statuses.values() ?? [])].flatMap(({ status }) => status.holds.map(({ what }) => what)),
+    apartFromWindow: [...(trace.end?.statuses.values() ?? [])].map(({ status }) => status.apartFromWindow?.phase),
   };
 }
 
-const REST = { aside: [], holds: ['replace outdated nodes of managers'] };
+const REST = { aside: [], holds: ['replace outdated nodes of managers'], apartFromWindow: ['Ready'] };
 
 it('a host upgrade finishes when the maintenance window closes, and the other hosts wait for the next window', async () => {
   expect(await upgraded(90_000)).toEqual({ ...REST, done: ['m2', 'm3'] });

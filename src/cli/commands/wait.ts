@@ -36,7 +36,7 @@ export const addWait: AddCommand = ({ register, context, action }) => {
     mayOmitCluster: (args, _, options) => args.length === 0 && options.includes('stack'),
   })
     .description(
-      'Wait until a cluster is Ready with its current spec, or is deleted. Fails immediately if the cluster is stalled or held.',
+      'Wait until a cluster is Ready with its current spec, or is deleted. Fails immediately if the cluster is stalled or held, but --for Deployed ignores a change that waits for its maintenance window.',
     )
     .argument('[name]', 'the cluster; with --stack, by default the only one that the specs declare')
     .option('-f, --file <file>', 'wait until every cluster in this file has reached exactly this version of its spec')

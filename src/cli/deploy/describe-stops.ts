@@ -2,6 +2,7 @@ import { isDeclaredStopped } from '../../controller/plan/stacks/health/stopped-s
 import { servicesBehind } from '../../controller/plan/stacks/stack-plan.ts';
 import { shownUrlOf } from '../../model/cluster-spec/http-checks-schema.ts';
 import { composeKeyOf } from '../../model/compose-key.ts';
+import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { isDownOnPurpose } from '../../model/sites/http-check.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
@@ -28,10 +29,15 @@ export function describeStops({ stack, rendered: { desired }, status }: DeployPl
       : mayGoDown(url);
   });
   const sites = [...routes, ...(stack.httpChecks ?? []).map(({ url }) => mayGoDown(shownUrlOf(url)))];
+  const { writer } = status?.status.controller ?? {};
+  const outcome =
+    writer !== undefined && isNewerMinor('0.13', writer)
+      ? `Warning: the controller runs skep ${writer}, which takes a site that is down for a failed release, and may start ${keysOf(stopped)} again. Upgrade it first.`
+      : 'The statuses 502 to 504 do not fail this release, whatever causes them.';
   return [
     `${keysOf(stopped)}: no replicas until a later release gives ${stopped.length === 1 ? 'it' : 'them'} some`,
     ...sites,
-    ...(sites.length > 0 ? ['The statuses 502 to 504 do not fail this release, whatever causes them.'] : []),
+    ...(sites.length > 0 ? [outcome] : []),
   ];
 }
 

@@ -36,15 +36,26 @@ const startAgainAdvice = (names: readonly string[]): string =>
 
 function diagnose(check: HttpCheck, stacks: Stacks, { record, observed }: StatusInput): Diagnosis | undefined {
   const { verdict, because } = check;
+  const { deployment } = record?.deployments?.[check.stack] ?? {};
   if (verdict === 'Expected') {
-    const stopped = scaledBy(record?.deployments?.[check.stack]?.deployment, 'stop');
+    const stopped = scaledBy(deployment, 'stop');
     return diagnosed(`${because}; the last deployment has stopped ${stopped.join(', ')}`, startAgainAdvice(stopped));
   }
-  if (verdict !== 'Maintenance') return undefined;
-  const hasTarget = stacks.some(({ name, lastHealthy, rollback }) => name === check.stack && lastHealthy && !rollback);
+  const stack = stacks.find(({ name }) => name === check.stack);
+  const undoIf = (condition: string) =>
+    stack?.lastHealthy &&
+    !stack.rollback &&
+    commandStep(`if ${condition}, run `, SKEP.rollback(observed.cluster, stack.name));
+  if (verdict === 'Maintenance')
+    return diagnosed(
+      `${because}, which may be a maintenance page, so skep does not undo the release`,
+      undoIf('that status is not intended'),
+    );
+  const isSuspect = deployment?.phase === 'watch' && deployment.passingChecks?.includes(checkIdOf(check));
+  if (verdict !== 'Unrelated' || check.state !== 'Failing' || !isSuspect) return undefined;
   return diagnosed(
-    `${because}, which may be a maintenance page, so skep does not undo the release`,
-    hasTarget && commandStep('if that status is not intended, run ', SKEP.rollback(observed.cluster, check.stack)),
+    `${because}; a route that does not work yet may be the cause, so skep does not undo the release`,
+    undoIf('the release is the cause'),
   );
 }
 

@@ -7,9 +7,10 @@ import { aTeam, composeWith } from '../support/team.ts';
 const compose = (web = '') =>
   `${composeWith(1, web)}  nginx:\n    image: nginx:1\n    depends_on: [web]\n  admin:\n    image: admin:1\n`;
 
-async function aShop() {
+async function aShop(writer = '0.13') {
   const https = '  https: {acme: {email: ops@shop.test}}\n';
   const team = await aTeam({ 'compose.yaml': compose(), 'clusters/demo.yaml': specOf('demo') + https });
+  team.sim.ports.writer = writer;
   withSites(team.sim);
   const routes = ['web', 'nginx', 'admin'].map((service) => `${service}.test=${service}:80`);
   const first = await team.ana.deploy({ routes });
@@ -29,12 +30,18 @@ describe('skep deploy', () => {
       'https://web.test/ goes down, because web stops',
       'https://nginx.test/ may go down, because nginx depends on web',
       'https://admin.test/ goes down if it needs web',
+      'The statuses 502 to 504 do not fail this release',
       'https://web.test/ is down',
     ])
       expect(stop.output).toContain(line);
     const start = await release('');
     expect(start).toMatchObject({ code: 0, output: expect.stringMatching(/web: .*a failed release stays down/) });
     expect(start.output).not.toContain('Stops:');
+  });
+
+  it('warns that an older controller may undo a stop', async () => {
+    const release = await aShop('0.12');
+    expect((await release('    deploy: {replicas: 0}\n')).output).toMatch(/skep 0\.12, .*may start web again/);
   });
 
   it('exits with 1 for a maintenance page, and says that the release runs', async () => {

@@ -140,7 +140,7 @@ describe('a changed port', () => {
         ...{ observed: { name: 'shop' }, declared: { routes: [to('a.test')] }, desired: { hash: 'new' } },
         ...{ liveServices: [], situation: { swarm: aSwarmView(), httpChecks, routes } },
       };
-      const deployment = { services: { shop_web: {} }, passingChecks: [`route ${url}`] };
+      const deployment = { hash: 'new', services: { shop_web: {} }, passingChecks: [`route ${url}`] };
       const nextRecord = { hash: 'new', releases: [{ hash: 'new', at: 0 }] };
       expect(failedChecks(stack as never, { nextRecord, deployment } as never)).toHaveLength(counts ? 1 : 0);
     });

@@ -143,6 +143,24 @@ describe.each(WINDOWS)('%s that waits for its maintenance window', (_, schedule)
   });
 });
 
+describe('a node that is missing beside a change that waits for its window', () => {
+  it('is named by skep status and the web UI', async () => {
+    const cluster = await aCluster();
+    const { sim } = cluster;
+    cluster.declare(CLOSED, { next: 1 });
+    await cluster.reconcileFor(60_000);
+    const id = sim.worlds.read(sim.cluster)?.machines.find(({ pool }) => pool === 'next')?.id as MachineId;
+    await during(cluster, [() => sim.acts.removeMachine(sim.cluster, id), 'Degraded']);
+    const { because = '' } = cluster.status().apartFromWindow ?? {};
+    expect(because).toContain('next');
+    const web = await createWebHarness();
+    await web.show(cluster.sim.status());
+    const { stdout } = await cluster.skep('status', 'demo');
+    for (const text of [stdout, await web.text('/clusters/demo', { as: 'eye' })])
+      expect(text).toMatch(new RegExp(`Held, degraded.*${because.slice(0, 20)}`, 'is'));
+  });
+});
+
 describe('a change that no window will start', () => {
   it.each<[string, Change]>([
     ['a pause', ({ ask }) => ask('pause')],

@@ -135,6 +135,8 @@ describe('servers that need a reboot', () => {
     expect(restartsIn({ care: never, asking: [], intents: [asked(['w2'])] })).toEqual(['restart w2']);
     const closed = planOf({ care: `${CARE}\n${never}` });
     expect(closed).toMatchObject({ steps: [], holds: [{ reason: 'OutsideWindow' }] });
+    const { declared, observed } = worldOf({ care: `${CARE}\n${never}` });
+    expect(planCluster(declared, observed, FACTS).awaitsOnlyWindow).toBe(true);
   });
 
   it('do not reboot for a request that is an hour old or was canceled', () => {

@@ -48,7 +48,10 @@ describe('a route that has never passed', () => {
     const shop = await aRoutedShop(APP, { ...DECLARED, routes: [noDns] });
     await shop.deploy({ ...APP, web: service('web:sick') }, 90_000);
     expect(await shop.running()).toContain('web:sick×1');
-    expect(shop.status().httpChecks).toMatchObject([{ verdict: 'Unrelated' }]);
+    const undo = SKEP.rollback('demo', 'shop');
+    expect(shop.status().httpChecks).toMatchObject([{ verdict: 'Unrelated', nextSteps: [{ command: undo }] }]);
+    expect(await shop.operate(...undo.split(' ').slice(1))).toMatchObject({ code: 0 });
+    expect(await shop.running()).toContain('web:1×1');
   });
 });
 
