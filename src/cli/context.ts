@@ -38,7 +38,7 @@ export interface CliContext extends DoctorDeps {
   readonly servesHost: ServesHost;
   /** Closes the command's SSH connections, so that its next step logs in again, as a new group membership requires. */
   logOut?(): Promise<void>;
-  /** Set by `skep deploy` if its status directory follows a remote controller. */
+  /** Set by some commands if their status directory follows a remote controller. */
   readonly mirror?: StatusMirror | undefined;
   /**
    * Runs until `signal` aborts or, with `once`, until all clusters have converged. Returns the exit code. Before any

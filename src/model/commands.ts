@@ -120,6 +120,8 @@ export const SKEP = {
     cluster: string,
     { force = false, notifyFile }: { readonly force?: boolean; readonly notifyFile?: string } = {},
   ) => line('skep push', cluster, force && '--force', option('--notify-file', notifyFile)),
+  pushWithoutStack: (cluster: string, stack: string) => `skep push ${cluster} --remove-stack ${stack}`,
+  listVolumes: (cluster: string) => `skep volumes ${cluster}`,
   /** @param server if omitted, all servers that need a reboot */
   reboot: (cluster: string, server?: string) => line('skep reboot', cluster, server),
   recover: (cluster: string, options: RecoverArguments = {}) =>
@@ -133,6 +135,7 @@ export const SKEP = {
       options.lost && option('--lost', options.lost.join(',')),
     ),
   release: (cluster?: string) => line('skep unmanage', cluster),
+  replaceRelease: (cluster: string, stack: string) => `skep deploy ${cluster} --name ${stack} --replace`,
   resume: (cluster: string) => `skep resume ${cluster}`,
   setImage: (cluster: string, service: string, image: string) => line('skep set-image', cluster, service, image),
   retry: (cluster: string, subject: RetrySubject) => `skep retry ${cluster} --${subject.replace('/', ' ')}`,

@@ -14,19 +14,26 @@ interface FieldChange {
   readonly after: unknown;
 }
 
-/** The differences between two versions of a spec as the status lists them: `engine.version: 28.5.2 → 29.1.2`. */
-export const changesOf = (before: ClusterSpec, after: ClusterSpec): readonly string[] =>
+/**
+ * The differences between two versions of a spec as the status lists them: `engine.version: 28.5.2 → 29.1.2`.
+ * @param maxLength of a value that is shown
+ */
+export const changesOf = (
+  before: ClusterSpec,
+  after: ClusterSpec,
+  maxLength = MAX_STATUS_VALUE_LENGTH,
+): readonly string[] =>
   [
     ...fieldChanges(before.spec, after.spec, 'spec'),
     ...fieldChanges(before.metadata.labels, after.metadata.labels, 'metadata.labels'),
-  ].map((change) => `${change.path.replace(/^\w+\./, '')}: ${summaryOf(change)}`);
+  ].map((change) => `${change.path.replace(/^\w+\./, '')}: ${summaryOf(change, maxLength)}`);
 
-function summaryOf(change: FieldChange): string {
+function summaryOf(change: FieldChange, maxLength: number): string {
   const { before, after } = change;
   if (before === undefined && partsOf(after)) return 'added';
   if (after === undefined && partsOf(before)) return 'removed';
   const texts = textsOf(change);
-  return texts === null || texts.some((text) => text.length > MAX_STATUS_VALUE_LENGTH) ? 'changed' : texts.join(' → ');
+  return texts === null || texts.some((text) => text.length > maxLength) ? 'changed' : texts.join(' → ');
 }
 
 /** The same differences as a plan lists them: with the full path of each field, and all values that are not secret. */

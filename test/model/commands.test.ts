@@ -23,6 +23,9 @@ it('a command from code that knows no cluster gets the name, and other text stay
 
 /** As they are printed, with all that each may have. */
 const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
+  pushWithoutStack: [SKEP.pushWithoutStack('prod', 'shop')],
+  listVolumes: [SKEP.listVolumes('prod')],
+  replaceRelease: [SKEP.replaceRelease('prod', 'shop')],
   abort: [SKEP.abort('shop')],
   adopt: [SKEP.adopt('m1', 'shop', { user: 'ops', config: 'my ssh.conf', identityFile: null, jump: ['b1', 'b2'] })],
   adoptShow: [SKEP.adoptShow('USER@SERVER')],

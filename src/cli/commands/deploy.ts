@@ -99,7 +99,10 @@ export const addDeploy: AddCommand = ({ register, context, action }) => {
       '--force',
       "accept a moved or renamed project, and the stored secrets of a removed stack; deploy without the Compose files, private files, mounted directories or credentials that the project lacks; remove production's ignored files that this checkout lacks; let --secret or a confirmed edit empty or delete a secret; let a service's name on a shared network also lead to another stack's database, cache or broker; with --yes, replace edited files of the copy",
     )
-    .option('--replace', "with released: true, undo another directory's release that this checkout does not have")
+    .option(
+      '--replace',
+      "with released: true, undo another directory's release that this checkout does not have, and replace the stack's committed entry with yours",
+    )
     .addOption(timeoutFlag('maximum time to wait for the stack'));
   // Commander suggests only options with a similar spelling.
   command.configureOutput({

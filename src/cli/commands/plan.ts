@@ -3,7 +3,7 @@ import { isPending, type Planned, refusalOf } from '../../operations/preview/pla
 import { printable, printableJson } from '../../report/printable.ts';
 import { formatValidationErrors, type LocatedSpec } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
+import type { CliContext, StatusMirror } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
 
@@ -13,6 +13,8 @@ interface Flags extends PathFlags {
   readonly showSpec?: true;
   readonly observed?: string;
   readonly changeSets?: true;
+  /** Not a flag: `routeCommand` sets it. */
+  readonly mirror?: StatusMirror;
 }
 
 export const addPlan: AddCommand = ({ register, context, action }) => {
@@ -39,11 +41,19 @@ export const addPlan: AddCommand = ({ register, context, action }) => {
       if (observed !== null && changeSets)
         throw badInput('--change-sets cannot be used with --observed, which does not query the provider');
       const { readExpectedSpec } = await import('../remote/expected-spec.ts');
-      const merge = (located: LocatedSpec) => readExpectedSpec(located, 'push', paths, context);
+      const planned: LocatedSpec[] = [];
+      function merge(located: LocatedSpec) {
+        planned.push(located);
+        return readExpectedSpec(located, 'push', paths, context);
+      }
       const { plans, errors } = await collectPlans({ files, observed, changeSets, merge }, paths, context);
       const errorLines = formatValidationErrors(errors);
       for (const line of errorLines) printStderr(context, line);
       await printPlans(plans, errorLines, flags.output, context);
+      if (planned.some(({ document }) => document.spec?.spec.controller)) {
+        const { reportUnsentEdits } = await import('../remote/unsent-edits.ts');
+        await reportUnsentEdits(planned, 'plan', paths, { ...context, mirror: flags.mirror });
+      }
       const refused = plans.filter((plan) => refusalOf(plan) !== null);
       for (const plan of refused)
         printStderr(context, printable(`${plan.location}: the controller would refuse this spec: ${refusalOf(plan)}`));

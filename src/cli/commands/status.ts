@@ -7,8 +7,8 @@ import { assertFleetComplete } from '../../report/complete-fleet.ts';
 import { fleetTree } from '../../report/fleet-tree.ts';
 import { paintFor, tableWidthOf, widthOf } from '../../report/paint.ts';
 import { type Fleet, readFleet } from '../../report/status-files.ts';
-import { type AddCommand, print, printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
+import { type AddCommand, print } from '../command.ts';
+import type { CliContext, StatusMirror } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
 import { installedClusters } from '../remote/installed-clusters.ts';
@@ -20,6 +20,8 @@ interface Flags extends PathFlags {
   readonly all?: true;
   /** Not a flag: `routeCommand` sets it if errors in a spec hide where the controller runs. */
   readonly isControllerUnknown?: true;
+  /** Not a flag: `routeCommand` sets it. */
+  readonly mirror?: StatusMirror;
 }
 
 export const addStatus: AddCommand = ({ register, context, action }) => {
@@ -41,21 +43,25 @@ export const addStatus: AddCommand = ({ register, context, action }) => {
       const fleet = await readFleet(status);
       const shown = name === undefined ? fleet : filterToCluster(fleet, name, paths);
       await printFleet(shown, flags, { name: name ?? null, statusDir: status }, context);
-      if (flags.output === 'tree' || flags.output === 'wide') await warnOfUnsentEdits(shown, paths, context);
+      if (flags.output === 'tree' || flags.output === 'wide')
+        await warnOfUnsentEdits(shown, paths, { ...context, mirror: flags.mirror });
       if (name === undefined) assertFleetComplete(fleet, status);
       return EXIT.success;
     }),
   );
 };
 
-async function warnOfUnsentEdits(fleet: Fleet, paths: Paths, context: CliContext): Promise<void> {
+async function warnOfUnsentEdits({ clusters }: Fleet, paths: Paths, context: CliContext): Promise<void> {
   const installed = await installedClusters(paths.specs, context);
   if (installed.length === 0) return;
-  const [{ describeUnsentEdits }, { printable }] = await Promise.all([
+  const [{ reportUnsentEdits }, { allLocatedSpecs, readSpecDirectory }] = await Promise.all([
     import('../remote/unsent-edits.ts'),
-    import('../../report/printable.ts'),
+    import('../../spec-files/spec-files.ts'),
   ]);
-  for (const line of await describeUnsentEdits(installed, fleet, paths, context)) printStderr(context, printable(line));
+  const shown = allLocatedSpecs(await readSpecDirectory(paths.specs)).filter(({ document }) =>
+    clusters.some(({ metadata }) => metadata.name === document.name),
+  );
+  await reportUnsentEdits(shown, 'status', paths, context);
 }
 
 /** Narrows the fleet to one cluster. Throws if that cluster has no status. */

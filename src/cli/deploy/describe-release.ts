@@ -13,6 +13,7 @@ import {
 } from '../../operations/deploy/release/publish.ts';
 import { describeUsers } from '../../operations/deploy/release/variable-users.ts';
 import { describeKeptParts } from '../../spec-files/delivery/parts/explain-merge.ts';
+import { partsOf, stackOf } from '../../spec-files/delivery/parts/spec-parts.ts';
 
 /** What `skep deploy` says about a stack whose controller keeps its release. It never shows a secret's value. */
 
@@ -46,7 +47,7 @@ export function describeRelease(plan: DeployPlan, show: (path: string) => string
   );
   const listed = (title: string, paths: readonly string[]) =>
     paths.length > 0 ? [`${title}: ${paths.map(nameOf).join(', ')}`] : [];
-  const { sentLines = [], lines, local, merge } = release.spec;
+  const { sentLines = [], lines, local, merge, keptFiles = [] } = release.spec;
   const isEdited = editsLocalSpec(plan, release);
   // The run that converts a stack sends the spec, and so says this once.
   const hasCopy = project.source !== project.home && existsSync(join(project.home, MANIFEST));
@@ -54,7 +55,7 @@ export function describeRelease(plan: DeployPlan, show: (path: string) => string
   return [
     ...sentLines,
     // The copy that these lines offer would lack this run's edit of the file.
-    ...(merge && isEdited ? describeKeptParts(merge) : lines),
+    ...(merge && isEdited ? describeKeptParts(merge, { stack: project.name, files: keptFiles }) : lines),
     ...(text !== located.file.text && !isEdited
       ? [`Only the controller gets the changes to the entry, not ${show(local.file.path)}.`]
       : []),
@@ -68,6 +69,17 @@ export function describeRelease(plan: DeployPlan, show: (path: string) => string
         ]
       : []),
   ];
+}
+
+/** For a pipeline's annotations: what the checkout has, and the controller does not get. */
+export function describeUnsentParts({ release, project }: DeployPlan): readonly string[] {
+  const { merge, keptFiles: files = [] } = release?.spec ?? {};
+  if (!merge) return [];
+  // Each preview has an entry that is in no file.
+  const decisions = merge.decisions.filter(
+    ({ part, outcome }) => outcome !== 'keep' || stackOf(part) === null || partsOf(merge.local).has(part),
+  );
+  return describeKeptParts({ ...merge, decisions }, { stack: project.name, files });
 }
 
 function describeKeptSecrets({ release, project }: DeployPlan): readonly string[] {

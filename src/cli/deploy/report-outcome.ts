@@ -4,10 +4,11 @@ import type { DeployContext } from '../../operations/deploy/deploy-context.ts';
 import { gitAddOf } from '../../operations/deploy/git-add.ts';
 import { whyReplaced } from '../../operations/deploy/release/publish.ts';
 import { reportPorts } from '../../operations/deploy/report-ports.ts';
+import { annotateDifferences } from '../annotate.ts';
 import type { CliContext } from '../context.ts';
 import { awaitStack } from './await-stack.ts';
 import { deliverFiles } from './deliver-files.ts';
-import { describeSecretResults } from './describe-release.ts';
+import { describeSecretResults, describeUnsentParts } from './describe-release.ts';
 import { describeResult } from './describe-result.ts';
 import { reportFailure } from './report-failure.ts';
 import { serviceResultsOf } from './service-results.ts';
@@ -22,6 +23,7 @@ export async function reportOutcome(
 ): Promise<boolean> {
   const gitAdd = gitAddOf(plan, context.cwd);
   if (gitAdd !== null) context.print(`skep commits nothing. To keep this version: ${gitAdd}`);
+  annotateDifferences(describeUnsentParts(plan).map(redactor.redactCredentials), cli);
   if (!(await deliverFiles(plan, cli))) return false;
   const findReplacement = published ? () => whyReplaced(plan, published, store) : undefined;
   const { result, file } = await awaitStack(plan, { timeoutMs, findReplacement }, cli);

@@ -16,6 +16,7 @@ import { differingParts } from '../../spec-files/delivery/parts/spec-parts.ts';
 import { type PushResult, pushFiles } from '../../spec-files/delivery/push.ts';
 import type { Settings } from '../../spec-files/delivery/settings.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import { annotateDifferences } from '../annotate.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { operatorOf } from '../operator.ts';
@@ -32,7 +33,7 @@ export interface PushOptions {
   readonly needed?: readonly string[];
 }
 
-/** For a forced push: asks once before it removes entries. A script is not asked. */
+/** Asks once before a push removes entries that may belong to other repositories. A script is not asked. */
 export function removalQuestion(context: CliContext): (stacks: readonly string[]) => Promise<void> {
   let confirmed: readonly string[] = [];
   return async (stacks) => {
@@ -107,6 +108,7 @@ export function printPushResult(
       : `${cluster}: pushed. To wait for the result: ${SKEP.waitUntilDeployed(cluster)}`,
   ]);
   for (const note of notes) printStderr(context, printable(note));
+  annotateDifferences(notes, context);
   if (git)
     printStderr(
       context,

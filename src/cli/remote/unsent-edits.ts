@@ -1,58 +1,108 @@
-import { readFile } from 'node:fs/promises';
-import { relative } from 'node:path';
+import { relative, sep } from 'node:path';
+import { SLEEP_CANCELLED } from '../../base/clock.ts';
+import { describeError } from '../../base/events.ts';
+import { INSTANCE_VARIABLE, runsOnInstance } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
 import { specHashOf } from '../../model/desired.ts';
+import { runsOnManagers } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
-import { type Fleet, isAlive } from '../../report/status-files.ts';
-import { encodeFile, projectPath } from '../../spec-files/delivery/cluster-files.ts';
-import { digestOf, readLastPush } from '../../spec-files/delivery/last-push.ts';
-import { readLastMerge } from '../../spec-files/delivery/parts/last-merge.ts';
-import { findClusterSpec } from '../../spec-files/find-spec.ts';
+import { isReleased } from '../../model/stack-source.ts';
+import { printable } from '../../report/printable.ts';
+import { isAlive, readController, readStatus } from '../../report/status-files.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import { annotateDifferences } from '../annotate.ts';
+import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { readExpectedSpec } from './expected-spec.ts';
-import type { InstalledCluster } from './installed-clusters.ts';
+
+/** The status matters most during an outage, when a manager may accept a connection and then not respond. */
+const COMPARISON_LIMIT_MS = 10_000;
 
 /**
- * One line for each local spec that its installed controller does not have. The status has only a hash, which does not
- * show whether the local file is newer or older.
+ * Prints how these specs and their files differ from those of their installed controllers. It never fails, and changes no exit code.
+ * @param command a plan shows the difference from a followed branch itself
  */
-export async function describeUnsentEdits(
-  installed: readonly InstalledCluster[],
-  { clusters, controller }: Fleet,
+export async function reportUnsentEdits(
+  specs: readonly LocatedSpec[],
+  command: 'status' | 'plan',
+  paths: Paths,
+  context: CliContext,
+): Promise<void> {
+  // There, the specs are the controller's own.
+  if (context.env.SKEP_INSTALLED || context.env[INSTANCE_VARIABLE]) return;
+  const lines = (await Promise.all(specs.map((one) => describeUnsentEdits(one, command, paths, context)))).flat();
+  for (const line of lines) printStderr(context, printable(line));
+  annotateDifferences(lines, context);
+}
+
+async function describeUnsentEdits(
+  local: LocatedSpec,
+  command: 'status' | 'plan',
   paths: Paths,
   context: CliContext,
 ): Promise<readonly string[]> {
-  const lines: string[] = [];
-  for (const cluster of installed) {
-    const { name, document } = cluster;
-    const { specHash, stacks = [] } = clusters.find(({ metadata }) => metadata.name === name)?.status ?? {};
-    if (!specHash || specHash === specHashOf(document.spec) || (await wasSent(cluster, paths))) continue;
-    // Merging reads the controller's files, which would delay the status of a single project, or of an outage.
-    const isShared = stacks.some((stack) => !document.spec.spec.stacks?.some((entry) => entry.name === stack.name));
-    const mayMerge = isShared && isAlive(controller, context.clock.now());
-    if (mayMerge && specHash === (await mergedHashOf(name, specHash, paths, context))) continue;
-    // The status of several controllers names no branch.
-    const orCommit = clusters.length > 1 ? 'commit and push it if the controller follows git, or else ' : '';
-    const send = controller?.git
-      ? `commit it, and push the branch ${controller.git.branch}`
-      : `${orCommit}run ${SKEP.push(name)}`;
-    lines.push(
-      `The controller does not have this version of ${relative(context.cwd, document.path)}. Pull if it is outdated. If you edited it, ${send}`,
-    );
+  const { name, spec } = local.document;
+  if (!name || !spec || !(runsOnManagers(spec) || runsOnInstance(spec))) return [];
+  if (!local.file.path.startsWith(paths.specs + sep)) return [];
+  const status = await readStatus(paths.status, name).catch(() => null);
+  if (!status) return [];
+  const shown = relative(context.cwd, local.file.path);
+  const isSame = status.status.specHash === specHashOf(spec);
+  const describeBranch = (branch: string): readonly string[] =>
+    isSame || !status.status.specHash || command === 'plan'
+      ? []
+      : [
+          `The controller does not have this version of ${shown}. Pull if it is outdated. If you edited it, commit it, and push the branch ${branch}`,
+        ];
+  const controller = await readController(paths.status);
+  if (controller?.git) return describeBranch(controller.git.branch);
+  // The other files of a released stack are secrets, or belong to its release.
+  if (isSame && (spec.spec.stacks ?? []).every(isReleased)) return [];
+  const notCompared = (reason: string) => [
+    `${name}: ${shown} and its files were not compared with the controller's: ${reason}`,
+  ];
+  // The heartbeat of several controllers is that of any stopped one.
+  const responds =
+    runsOnManagers(spec) && context.mirror
+      ? context.mirror.leaderOf(name) !== undefined
+      : isAlive(controller, context.clock.now());
+  if (!responds) return notCompared('the controller does not respond');
+
+  const done = new AbortController();
+  const signal = AbortSignal.any([context.signal, done.signal]);
+  const timeout = context.clock
+    .sleep(COMPARISON_LIMIT_MS, signal)
+    .then(() => notCompared(`that took more than ${COMPARISON_LIMIT_MS / 1_000} seconds`));
+  try {
+    return await Promise.race([compare(local, shown, describeBranch, paths, { ...context, signal }), timeout]);
+  } catch (error) {
+    return context.signal.aborted ? [] : notCompared(describeError(error));
+  } finally {
+    done.abort(SLEEP_CANCELLED);
   }
-  return lines;
 }
 
-/** The hash of the spec after a push from here. Null if that is the local spec. */
-async function mergedHashOf(cluster: string, reportedHash: string, paths: Paths, context: CliContext) {
-  const expected = await readExpectedSpec(await findClusterSpec(cluster, paths), 'push', paths, context, reportedHash);
-  const spec = expected?.located.document.spec;
-  return spec ? specHashOf(spec) : null;
-}
-
-/** If so, the controller is about to read the file, or has a colleague's later version. */
-async function wasSent({ name, document: { path, spec } }: InstalledCluster, paths: Paths): Promise<boolean> {
-  if ((await readLastMerge(name, paths))?.localHash === specHashOf(spec)) return true;
-  const sent = (await readLastPush(name, paths))?.own[projectPath(paths.specs, path)];
-  return sent !== undefined && sent === digestOf(encodeFile(await readFile(path)));
+async function compare(
+  local: LocatedSpec,
+  shown: string,
+  describeBranch: (branch: string) => readonly string[],
+  paths: Paths,
+  context: CliContext,
+): Promise<readonly string[]> {
+  const [{ withReleaseStore }, { compareCheckout }, { describeDifferences }] = await Promise.all([
+    import('../install/open-release-store.ts'),
+    import('../../spec-files/delivery/parts/compare-checkout.ts'),
+    import('../../spec-files/delivery/parts/explain-differences.ts'),
+  ]);
+  const { located: remote, set, git } = await withReleaseStore(local, paths, context, (store) => store.read());
+  // The status of several controllers names no branch.
+  if (git) return describeBranch(git.branch);
+  const cluster = local.document.name ?? '';
+  if (!remote || !set?.pushed)
+    return [`${cluster}: The controller has no spec. To send ${shown}: ${SKEP.push(cluster)}`];
+  if (!remote.document.spec) throw new Error("this version of skep cannot read the controller's spec");
+  return describeDifferences(
+    cluster,
+    shown,
+    await compareCheckout({ local, remote, pushed: set.pushed }, paths, context),
+  );
 }

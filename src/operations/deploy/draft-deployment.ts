@@ -89,7 +89,7 @@ export async function draftDeployment(
   const keepsImages = isReleased(deployed) && request.buildMode === 'none';
   function choose(): Promise<SpecChoice> {
     const project = { ...found.origin, name: projectNameOf(found.found, found.read) };
-    const stack = { name, project, isReplacing: request.isReplacing === true, keepsImages };
+    const stack = { name, project, source: found.source, isReplacing: request.isReplacing === true, keepsImages };
     return chooseSpec(local, stack, controller, paths, caller);
   }
   // The secrets of a stack outlive its entry, so a run that adds the entry again is no first run.

@@ -10,12 +10,19 @@ import type { LocatedSpec } from '../spec-files.ts';
  * Saves a spec with the controller's parts in the state directory, because they may be in no repository: `skep deploy` commits nothing.
  * Returns the command that replaces the local spec with it, or null if it cannot be saved.
  */
-export async function saveControllerSpec(remote: LocatedSpec, localPath: string, paths: Paths): Promise<string | null> {
-  const path = join(paths.state, 'pushed', `${remote.document.name}.spec`);
+export const saveControllerSpec = (remote: LocatedSpec, localPath: string, paths: Paths): Promise<string | null> =>
+  saveForCopy(`${remote.document.name}.spec`, remote.file.text, localPath, paths);
+
+/** The same for a file of the spec. @param file relative to the specs directory */
+export const saveControllerFile = (cluster: string, file: string, bytes: Buffer, paths: Paths) =>
+  saveForCopy(join(`${cluster}.files`, file), bytes, join(paths.specs, file), paths);
+
+async function saveForCopy(name: string, content: string | Buffer, localPath: string, paths: Paths) {
+  const path = join(paths.state, 'pushed', name);
   try {
     await mkdir(dirname(path), { recursive: true });
     ignoreState(paths);
-    await writeAtomic(path, remote.file.text, 0o600);
+    await writeAtomic(path, content, 0o600);
   } catch {
     return null;
   }

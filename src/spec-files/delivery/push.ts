@@ -32,7 +32,7 @@ import { rememberMerge } from './parts/last-merge.ts';
 import { compareWithDirectory, withKeptFiles, withoutFilesOf } from './parts/merge-files.ts';
 import { mergeForPush, partsWith, type SpecMerge } from './parts/merge-spec.ts';
 import { originsFile } from './parts/origins.ts';
-import { differingParts, removedStacks } from './parts/spec-parts.ts';
+import { differingParts, removedStacks, stackOf } from './parts/spec-parts.ts';
 import { assertKeepsReleases } from './release-check.ts';
 import { convertedReleases, filesOfReleases, isReleasePath, releasesIn } from './releases.ts';
 import { specOriginFile } from './spec-origin.ts';
@@ -44,7 +44,7 @@ interface PushRequest {
   readonly settings: Files;
   /** Replace files that were pushed from another computer. */
   readonly force: boolean;
-  /** With `force`: rejects unless these stacks may leave the spec. */
+  /** Rejects unless these stacks, which may belong to other repositories, may leave the spec. */
   readonly confirmRemoval?: ((stacks: readonly string[]) => Promise<void>) | undefined;
   /** The parts of the spec that the command works with, and that therefore must not be outdated. */
   readonly needed?: readonly string[] | undefined;
@@ -134,7 +134,10 @@ async function tryPush(
     // The files of a converted stack leave the project, but are not lost.
     const moved = filesOfReleases(converted, sent, paths.specs);
     await assertNoUnseenPush({ located, merge }, current, { ...moved, ...project }, paths, caller);
-  } else if (removed.length > 0) await request.confirmRemoval?.(removed);
+  }
+  const isOwn = (stack: string) => merge?.decisions.some(({ part, doubt }) => stackOf(part) === stack && !doubt);
+  const doubtful = removed.filter((stack) => !isOwn(stack));
+  if (doubtful.length > 0) await request.confirmRemoval?.(doubtful);
   const others = { ...filterFiles(before, (path) => !isProjectPath(path)), ...converted, ...settings };
   assertSopsKey({ ...filesOf(current), ...project, ...others });
 
@@ -168,7 +171,7 @@ async function tryPush(
 async function describeKept(merge: SpecMerge, files: readonly string[], paths: Paths): Promise<readonly string[]> {
   const command = outdatedPartsOf(merge).length > 0 ? await takeCommandOf(merge, paths) : null;
   const line = `The controller keeps its version of these files, because it keeps the parts of the spec that use them: ${files.map(specsPath).join(', ')}`;
-  return [...describeKeptParts(merge, command), ...(files.length > 0 ? [line] : [])];
+  return [...describeKeptParts(merge, { takeCommand: command }), ...(files.length > 0 ? [line] : [])];
 }
 
 /**

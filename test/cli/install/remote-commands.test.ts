@@ -152,6 +152,7 @@ describe('the status of a cluster whose skep is installed', () => {
     managers.down = ['m2'];
     expect(await run('status')).toBe(0);
     expect(output()).toMatch(/No leader of prod responds, so this is the last known state.*m2: no route to host/s);
+    expect(output()).toMatch(/not compared .*does not respond/);
   });
 
   it("does not take the predecessor's heartbeat for a stopped controller", async () => {
@@ -268,7 +269,8 @@ describe('skep status, for a spec that differs from that of the installed contro
       git: null,
       pushed: { files, digest: layerDigest(files), commit: null, by: 'ada', at: 0 },
     };
-    const warnings = () => stderr.text().match(/does not have this version of clusters\/prod\.yaml.*skep push prod$/gm);
+    const warnings = () => stderr.text().match(/^prod: .*controller's alerts.*skep push prod$/gm);
+    expect(await run('push', 'prod'), stderr.text()).toBe(0);
     managers.status = CURRENT;
     expect([await run('status'), warnings()]).toEqual([0, null]);
     await put(dir, 'clusters/prod.yaml', EDITED);

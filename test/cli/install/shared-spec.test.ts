@@ -95,10 +95,10 @@ it('skep status names an unsent edit in a new clone, but not the entries of othe
   const { run, dir, output, context } = await twoRepositories();
   Object.assign(context.env, { SKEP_SPECS: 'shop' });
   const status = () => run('status');
-  expect([await status(), output()]).toEqual([0, expect.not.stringContaining('does not have this version')]);
+  expect([await status(), output()]).toEqual([0, expect.not.stringMatching(/^prod: (?!pushed)/m)]);
   const entry = '{name: shop, compose: [stacks/shop.yaml]}';
   await put(dir, 'shop/prod.yaml', specOf('prod', `${RUNS_ON}  alerts: {delay: 7m}\n  stacks: [${entry}]\n`));
-  expect([await status(), output()]).toEqual([0, expect.stringContaining('does not have this version')]);
+  expect([await status(), output()]).toEqual([0, expect.stringContaining("newer than the controller's alerts")]);
 });
 
 it('a first backup starts although another repository changes its entry during the wait', async () => {

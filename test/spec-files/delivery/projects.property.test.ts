@@ -133,7 +133,7 @@ async function checkCommand(
   for (const part of differences(before, after)) {
     expect(after[part], `${part} changes only to the actor's version: ${context}`).toBe(mine[part]);
     const isOwnEntry = !isPush && part === stack;
-    if (isOwnEntry && (before[part] === undefined || (command === 'replace' && stack === 'staging'))) continue;
+    if (isOwnEntry && (before[part] === undefined || command === 'replace')) continue;
     const hasSeen = before[part] === undefined || files.some((file) => file[part] === before[part]);
     expect(hasSeen && unsent.has(part), `${part} was seen and edited: ${context}`).toBe(true);
     if (!isPush && stack === 'staging') expect(part, `staging changes only its entry: ${context}`).toBe(stack);

@@ -36,9 +36,10 @@ describe('repositories that share a cluster', () => {
     blog.commit({ engine: 3 });
     expect(await blog.release()).toEqual(SILENT);
     expect(controller.versions()).toMatchObject({ engine: 3, blog: 3, wiki: 1 });
-    // A revert is an edit, although the controller once had that version.
+    // For a push, a revert is an edit, although the controller once had that version.
     shop.commit({ engine: 1 });
-    expect((await controller.job('shop').release()).isRefused).toBe(true);
+    expect(await controller.job('shop').release()).toEqual(note(/not change engine \(sent by blog.*skep status demo$/));
+    expect([(await shop.push()).isRefused, controller.versions().engine]).toEqual([true, 3]);
   });
 
   it("do not repeat an edit after another one's revert, because a rebase has given its commit a later date", async () => {

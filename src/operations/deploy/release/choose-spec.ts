@@ -13,15 +13,11 @@ import {
   describeKeptParts,
   mayOfferForce,
   outdatedPartsOf,
+  type Sent,
   takeCommandOf,
   withSenders,
 } from '../../../spec-files/delivery/parts/explain-merge.ts';
-import {
-  mergeForRelease,
-  partsWith,
-  type ReleaseScope,
-  type SpecMerge,
-} from '../../../spec-files/delivery/parts/merge-spec.ts';
+import { mergeForRelease, partsWith, type SpecMerge } from '../../../spec-files/delivery/parts/merge-spec.ts';
 import { isSecondStack, releaseHeadsIn } from '../../../spec-files/delivery/parts/ownership.ts';
 import { differingParts, entryPart, mergeParts } from '../../../spec-files/delivery/parts/spec-parts.ts';
 import type { ControllerFiles } from '../../../spec-files/delivery/release-store.ts';
@@ -30,8 +26,10 @@ import { specDigestOf } from '../../../spec-files/delivery/spec-origin.ts';
 import { formatValidationErrors, type LocatedSpec } from '../../../spec-files/spec-files.ts';
 import type { ProjectOrigin } from '../project-origin.ts';
 import { isOnDefaultBranch } from './branch-changes.ts';
+import { chooseSpecFiles } from './choose-files.ts';
 import { setImagesOf } from './entry-images.ts';
 import { withoutResults } from './result-fields.ts';
+import { undoesCommit } from './undone-entry.ts';
 
 /** Decides which parts of the local spec go with a release. */
 
@@ -43,7 +41,9 @@ export interface SpecChoice {
   /** The spec as the specs directory has it. */
   readonly local: LocatedSpec;
   /** Set if the controller has a pushed spec. */
-  readonly merge?: SpecMerge & { readonly scope: ReleaseScope };
+  readonly merge?: SpecMerge;
+  /** The files that differ, and that the controller keeps. */
+  readonly keptFiles?: readonly Sent[];
   /** By Compose service: the images under the local entry's `built` that this run deploys. */
   readonly images?: Readonly<Record<string, string>>;
   /** For the plan: the local edits that the run sends. */
@@ -56,6 +56,8 @@ interface ReleasedStack {
   readonly name: string;
   /** With the name that Compose gives the project. */
   readonly project: ProjectOrigin;
+  /** The project's directory. */
+  readonly source: string;
   readonly isReplacing: boolean;
   /** The run builds nothing. */
   readonly keepsImages: boolean;
@@ -64,7 +66,7 @@ interface ReleasedStack {
 /** Throws if a part has changed both here and in the controller's spec, or if that spec cannot be read. */
 export async function chooseSpec(
   local: LocatedSpec,
-  { name: stack, project, isReplacing, keepsImages }: ReleasedStack,
+  { name: stack, project, source, isReplacing, keepsImages }: ReleasedStack,
   controller: ControllerFiles,
   paths: Paths,
   caller: Caller,
@@ -81,7 +83,7 @@ export async function chooseSpec(
   const scope = {
     stack,
     isOnlyEntry: isSecond && !(await isOnDefaultBranch(paths.specs, caller)),
-    replacesEntry: isSecond && isReplacing,
+    undoes: async (commit: string) => isReplacing || undoesCommit(commit, controller.releaseOf(stack), source, caller),
     hasImages: unsent.length > 0,
   };
   const merge = await mergeForRelease({ local, remote, pushed }, scope, paths, caller);
@@ -89,9 +91,11 @@ export async function chooseSpec(
   assertMergeable(merge);
   const sent = partsWith(merge, 'send');
   const images = sent.includes(entryPart(stack)) ? unsent : [];
+  const files = await chooseSpecFiles(merge, set, paths, caller);
   const fields = [
     ...fieldsChanged(remote, merge.merged),
     ...images.map(([key, image]) => `  stacks.${stack}.built.${key}: ${image}`),
+    ...files.sent.map((path) => `  file ${path}`),
   ];
   // A pipeline's checkout is discarded, so a copy into it would help nobody.
   const offersCopy = outdatedPartsOf(merge).length > 0 && caller.env.SKEP_PIPELINE !== 'true';
@@ -99,10 +103,15 @@ export async function chooseSpec(
     kind: 'pushed',
     base: merge.merged,
     local,
-    merge: { ...merge, scope },
+    merge,
+    keptFiles: files.kept,
     ...(images.length > 0 && { images: Object.fromEntries(images) }),
     sentLines: sent.length > 0 && fields.length > 0 ? [`Also sends ${local.file.shown}:`, ...fields] : [],
-    lines: describeKeptParts(merge, offersCopy ? await takeCommandOf(merge, paths) : null),
+    lines: describeKeptParts(merge, {
+      takeCommand: offersCopy ? await takeCommandOf(merge, paths) : null,
+      stack,
+      files: files.kept,
+    }),
   };
 }
 
@@ -166,5 +175,5 @@ export function fieldsChanged(from: LocatedSpec, to: LocatedSpec): readonly stri
   });
   const before = from.document.spec;
   const after = to.document.spec;
-  return before && after ? changesOf(choicesOf(before), choicesOf(after)).map((line) => `  ${line}`) : [];
+  return before && after ? changesOf(choicesOf(before), choicesOf(after), Infinity).map((line) => `  ${line}`) : [];
 }

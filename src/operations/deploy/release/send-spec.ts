@@ -7,8 +7,8 @@ import { ignoredPaths } from '../../../spec-files/delivery/git/work-tree.ts';
 import { unseenPaths } from '../../../spec-files/delivery/overwrite-check.ts';
 import { outdatedPartsOf } from '../../../spec-files/delivery/parts/explain-merge.ts';
 import { rememberMerge } from '../../../spec-files/delivery/parts/last-merge.ts';
-import { withKeptFiles, withoutFilesOf } from '../../../spec-files/delivery/parts/merge-files.ts';
-import { isInReleaseScope, partsWith } from '../../../spec-files/delivery/parts/merge-spec.ts';
+import { withKeptFiles } from '../../../spec-files/delivery/parts/merge-files.ts';
+import { partsWith } from '../../../spec-files/delivery/parts/merge-spec.ts';
 import {
   differingParts,
   editParts,
@@ -20,6 +20,7 @@ import { projectFilesToPush } from '../../../spec-files/delivery/push.ts';
 import type { ControllerFiles } from '../../../spec-files/delivery/release-store.ts';
 import type { LocatedSpec } from '../../../spec-files/spec-files.ts';
 import { isMapping } from '../../../spec-files/yaml-edit/patch-text.ts';
+import { withFilesOf } from './choose-files.ts';
 import type { SpecChoice } from './choose-spec.ts';
 
 /** What a release does to the controller's spec and to the local one. `text` is the choice's `base`, with the run's entry and flags. */
@@ -54,7 +55,7 @@ function withChange(own: unknown, before: unknown, after: unknown): unknown {
 }
 
 /**
- * The spec and its files, for `ReleaseStore.publish`. The controller keeps its version of a file that git ignores, and of
+ * The spec and the files of its changed parts, for `ReleaseStore.publish`. The controller keeps its version of a file that git ignores, and of
  * one that has changes which this directory has not seen: `skep push` replaces those.
  */
 export async function specPublicationOf(
@@ -64,12 +65,11 @@ export async function specPublicationOf(
   paths: Paths,
   caller: Caller,
 ) {
-  const { local, merge } = choice;
+  const { local, merge, keptFiles = [] } = choice;
   const cluster = sent.document.name ?? '';
   const before = set?.pushed?.files ?? {};
-  const stays = (part: string): boolean =>
-    merge !== undefined && (merge.kept.includes(part) || !isInReleaseScope(part, merge, merge.scope));
-  const files = await projectFilesToPush(withoutFilesOf(stays, sent), before, false, paths, caller);
+  const withOwnFiles = merge ? withFilesOf(differingParts(merge.remote, sent), sent, merge.remote) : sent;
+  const files = await projectFilesToPush(withOwnFiles, before, false, paths, caller);
   const specFile = projectPath(paths.specs, sent.file.path);
   const changed: Files = filterFiles(
     files,
@@ -80,11 +80,12 @@ export async function specPublicationOf(
   const ignored = names.length > 0 ? await ignoredPaths(paths.specs, names, caller).catch(() => []) : [];
   const unseen = set ? await unseenPaths(cluster, set, { ...before, ...changed }, paths, caller) : [];
   const kept = filterFiles(before, (path) => [...ignored, ...unseen].includes(path));
-  const isFullyMerged = merge && partsWith(merge, 'keep').length > 0 && partsWith(merge, 'skip').length === 0;
+  const isFullyMerged =
+    merge && partsWith(merge, 'keep', 'protect').length > 0 && partsWith(merge, 'skip').length === 0;
   return {
     merged: isFullyMerged ? localSpecAfter(choice, sent.file.text).document.spec : null,
     project: withKeptFiles({ ...files, ...kept }, before, cluster),
-    spec: { isCommitted: sent.file.text === local.file.text, isOwn: !merge?.kept.length },
+    spec: { isCommitted: sent.file.text === local.file.text && keptFiles.length === 0, isOwn: !merge?.kept.length },
   };
 }
 

@@ -7,33 +7,64 @@ import type { LocatedSpec } from '../../spec-files.ts';
 import { saveControllerSpec } from '../controller-spec.ts';
 import { entryIn } from '../releases.ts';
 import { type Decision, partsWith, type SpecMerge } from './merge-spec.ts';
-import { editParts, mergeParts, partsOf, pickParts, removedStacks } from './spec-parts.ts';
+import { editParts, mergeParts, partsOf, pickParts, removedStacks, stackOf } from './spec-parts.ts';
 
 /** What a push and a release say about the parts that they do not send. */
 
 const namesOf = (decisions: readonly Decision[]): string => decisions.map(({ part }) => part).join(', ');
 
-export const withSenders = (decisions: readonly Decision[]): string =>
-  decisions.map(({ part, origin: { by, at } }) => `${part} (sent by ${by}, ${dayAndTime(at)})`).join(', ');
+/** A part, or a file by its path in the specs directory, with the origin of the controller's version. */
+export type Sent = Pick<Decision, 'part' | 'origin'>;
 
-/** @param takeCommand from `takeCommandOf`, if the operator can use it */
-export function describeKeptParts(merge: SpecMerge, takeCommand: string | null = null): readonly string[] {
+export const withSenders = (all: readonly Sent[], label = 'sent by'): string =>
+  all.map(({ part, origin: { by, at } }) => `${part} (${label} ${by}, ${dayAndTime(at)})`).join(', ');
+
+export interface KeptAdvice {
+  /** From `takeCommandOf`, if the operator can use it. */
+  readonly takeCommand?: string | null;
+  /** The stack that a release deploys. */
+  readonly stack?: string;
+  /** The files that differ, and that a release does not send, with their senders. */
+  readonly files?: readonly Sent[];
+}
+
+export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files = [] }: KeptAdvice = {}) {
   const { local, decisions, isIncomplete } = merge;
   const { shown } = local.file;
+  const cluster = local.document.name ?? '';
   const outdated = outdatedPartsOf(merge);
   const reason = outdated.some(({ part }) => partsOf(local).has(part)) ? 'has an earlier version' : 'predates that';
+  const isReplaceable = outdated.some(({ part, origin }) => stackOf(part) === stack && origin.commit !== null);
   const trimmed = decisions.filter(({ verdict }) => verdict === 'trimmed');
+  const protectedBy = (cause: Decision['doubt']) =>
+    decisions.filter(({ outcome, doubt }) => outcome === 'protect' && doubt === cause);
+  const [undone, unowned] = [protectedBy('undoesOther'), protectedBy('removesUnowned')];
   const skipped = decisions.filter(({ outcome }) => outcome === 'skip');
+  // A copy of another repository's entry is not expected to be current.
+  const behind = decisions.filter(
+    ({ part, verdict, isInScope, owner }) =>
+      !isInScope && verdict === 'outdated' && owner !== 'other' && partsOf(local).has(part),
+  );
+  const seeStatus = `For the next steps, run in a clone: ${SKEP.status(cluster)}`;
+  const isSendable = undone.every(({ verdict }) => verdict !== 'conflict');
   return [
     outdated.length > 0 &&
-      `The controller keeps its ${withSenders(outdated)}, because ${shown} ${reason}.${takeCommand ? ` Pull, or run: ${takeCommand}` : ''}`,
+      `The controller keeps its ${withSenders(outdated)}, because ${shown} ${reason}. ${takeCommand ? `Pull, or run: ${takeCommand}` : seeStatus}`,
+    isReplaceable &&
+      `If the controller's entry of ${stack} is unwanted, as from an abandoned branch, replace it with yours: ${SKEP.replaceRelease(cluster, stack ?? '')}`,
     outdated.length > 0 &&
       isIncomplete &&
       'Warning: this clone is shallow, and git could not fetch more history, so a revert looks like an earlier version. Check out the whole history (on GitHub, with fetch-depth: 0).',
     trimmed.length > 0 &&
       `The controller keeps ${namesOf(trimmed)}, because only a stack's own repository removes its entry.`,
+    undone.length > 0 &&
+      `This release does not change ${withSenders(undone)}: another repository sent that, and ${shown} has an earlier version or none. ${isSendable ? `To send yours: ${SKEP.push(cluster)}` : seeStatus}`,
+    unowned.length > 0 &&
+      `This release does not remove ${withSenders(unowned)}, which may belong to another repository. To remove what ${shown} lacks: ${SKEP.push(cluster)}`,
     skipped.length > 0 &&
-      `This release does not send the changes to ${namesOf(skipped)} in ${shown}. To send them now: ${SKEP.push(local.document.name ?? '')}`,
+      `This release does not send the changes to ${namesOf(skipped)} in ${shown}. To send them now: ${SKEP.push(cluster)}`,
+    behind.length + files.length > 0 &&
+      `This release does not send your version of ${withSenders([...behind, ...files], "the controller's was sent by")}. ${seeStatus}`,
   ].filter((line) => line !== false);
 }
 
@@ -42,13 +73,16 @@ export const outdatedPartsOf = ({ decisions }: SpecMerge): readonly Decision[] =
 
 /** The command that gives the local file the controller's version of each refused or outdated part. Its other edits stay. */
 export function takeCommandOf(merge: SpecMerge, paths: Paths): Promise<string | null> {
-  const { local, remote, decisions, kept } = merge;
-  const taken = decisions.flatMap(({ part, verdict, outcome }) =>
+  const taken = merge.decisions.flatMap(({ part, verdict, outcome }) =>
     outcome === 'refuse' || verdict === 'outdated' ? part : [],
   );
+  return saveControllerSpec(withTakenParts(merge, taken), merge.local.file.path, paths);
+}
+
+/** The local spec with the controller's version of these parts, and of all kept ones if it would otherwise be invalid. */
+export function withTakenParts({ local, remote, kept }: SpecMerge, taken: readonly string[]): LocatedSpec {
   const edited = editParts(local, pickParts(remote, taken));
-  const offered = edited?.document.spec ? edited : mergeParts(local, remote, [...taken, ...kept]);
-  return saveControllerSpec(offered, local.file.path, paths);
+  return edited?.document.spec ? edited : mergeParts(local, remote, [...taken, ...kept]);
 }
 
 /** Whether a message may offer `skep push --force`, which must replace no more than what was refused. */
@@ -66,7 +100,7 @@ export function assertMergeable(merge: SpecMerge): void {
       `The controller has this spec as ${remote.file.shown}, and keeps its ${kept.join(', ')}. Paths in a spec are relative to its file, so move ${local.file.shown} to the same subdirectory. Nothing was sent.`,
     );
   if (merged.document.spec) return;
-  const skipped = partsWith(merge, 'skip');
+  const skipped = partsWith(merge, 'skip', 'protect');
   throw badInput(
     [
       `${local.file.shown} does not fit the parts that the controller keeps (${kept.join(', ')}):`,

@@ -72,10 +72,10 @@ export const specHistoryOf = ({ file, document }: LocatedSpec, caller: Caller): 
   historyOf(file.path, (bytes) => partsIn(decodeText(bytes), document.name ?? ''), caller);
 
 /**
- * Returns whether HEAD contains a commit.
+ * Returns whether `tip` contains a commit.
  * @param unlikely commits that are probably those of other repositories. One process finds all that the clone lacks
  */
-export function ancestryOf(directory: string, caller: Caller, unlikely: readonly string[] = []) {
+export function ancestryOf(directory: string, caller: Caller, unlikely: readonly string[] = [], tip = 'HEAD') {
   const batch = [...new Set(unlikely)].filter((commit) => FULL_HASH.test(commit));
   let present: Promise<readonly string[] | null> | undefined;
   return onceForEach(async (commit) => {
@@ -83,7 +83,7 @@ export function ancestryOf(directory: string, caller: Caller, unlikely: readonly
       present ??= gitLines(directory, ['rev-list', '--no-walk', '--ignore-missing', ...batch, '--'], caller);
       if ((await present)?.includes(commit) === false) return false;
     }
-    const args = ['merge-base', '--is-ancestor', '--end-of-options', commit, 'HEAD'];
+    const args = ['merge-base', '--is-ancestor', '--end-of-options', commit, tip];
     return (await gitLines(directory, args, caller)) !== null;
   });
 }

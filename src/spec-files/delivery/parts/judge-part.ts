@@ -31,7 +31,17 @@ export interface Judgment {
   readonly verdict: 'foreign' | 'trimmed' | 'newer' | 'outdated' | 'new' | 'conflict';
   readonly origin: PartOrigin;
   readonly sender: Relation;
+  /** Of an entry. `unknown` for a setting. */
+  readonly owner: Relation;
+  /**
+   * Why the local version may be nobody's edit, whatever the verdict.
+   * - `undoesOther`: another repository sent the part, and the file lacks it or has an earlier version, as after the revert of a copy.
+   * - `removesUnowned`: the file lacks an entry that is not certainly this repository's.
+   */
+  readonly doubt: 'undoesOther' | 'removesUnowned' | null;
 }
+
+type Facts = Omit<Judgment, 'verdict' | 'doubt'>;
 
 interface Rules {
   /** Compare an entry without `released` and its results. */
@@ -57,7 +67,7 @@ export async function createJudge(
     caller,
     unlisted.flatMap((part) => originOf(part).commit ?? []),
   );
-  const { ownerOf, senderOf } = await ownershipOf(releases, isAncestor, paths.specs, caller);
+  const { ownerOf, senderOf, hasOwnAddress } = await ownershipOf(releases, isAncestor, paths.specs, caller);
   // A runner may keep its state directory between the jobs of all branches.
   const isPipeline = caller.env.SKEP_PIPELINE === 'true';
   const lastMerge = isPipeline ? null : await readLastMerge(cluster, paths);
@@ -108,7 +118,7 @@ export async function createJudge(
   }
 
   async function verdictOf(
-    { part, origin, sender }: Omit<Judgment, 'verdict'>,
+    { part, origin, sender, owner }: Facts,
     { ignoresResults, undoesOwn }: Rules,
   ): Promise<Judgment['verdict']> {
     const compared = (version: string): string => (ignoresResults ? choicesOf(version) : version);
@@ -124,10 +134,10 @@ export async function createJudge(
       return versionIn(committed) !== mine || history.changedSince(origin.at, versionIn);
     }
 
-    if (mine === ABSENT && stackOf(part) !== null && (await ownerOf(part, origin)) === 'other')
+    if (mine === ABSENT && owner === 'other')
       return (await history.hadSince(0, (parts) => parts.has(part))) ? 'trimmed' : 'foreign';
     // Only a forced push removes the entry of another repository, which may add it again.
-    if (theirs === ABSENT && sender === 'other' && (await ownerOf(part, origin)) === 'own') return 'new';
+    if (theirs === ABSENT && sender === 'other' && owner === 'own') return 'new';
     const wasReplaced = last !== undefined && agreed === mine && last.at < origin.at;
     if (await isInHistory(origin, (parts) => versionIn(parts) === theirs, wasReplaced)) return 'newer';
     const isAgreed = last !== undefined && agreed === theirs && last.at >= origin.at;
@@ -144,19 +154,48 @@ export async function createJudge(
     return theirs === ABSENT ? 'new' : 'conflict';
   }
 
+  /** Whether this directory sent the controller's version. */
+  function hasSent({ part, origin }: Facts): boolean {
+    const last = lastMerge?.agreed[part];
+    return last?.isSent === true && last.version === origin.version && last.at >= origin.at;
+  }
+
+  async function hasEntryOf(relation: Relation, parts: readonly string[]): Promise<boolean> {
+    for (const part of parts) if ((await ownerOf(part, originOf(part))) === relation) return true;
+    return false;
+  }
+
+  async function doubtOf(facts: Facts): Promise<Judgment['doubt']> {
+    const { part, origin, sender, owner } = facts;
+    const mine = versionOf(partsOf(local), part);
+    const isEntry = stackOf(part) !== null;
+    if (isEntry && mine === ABSENT) {
+      // Without a remote, only the state directory identifies the sender.
+      const isOwn =
+        hasOwnAddress(part, origin) || (!origin.owner?.length && !origin.repository.length && hasSent(facts));
+      return isOwn ? null : 'removesUnowned';
+    }
+    if (mine !== ABSENT && !origin.earlier.includes(mine)) return null;
+    if (isEntry) return owner === 'other' && sender === 'other' ? 'undoesOther' : null;
+    // A sender without a remote is another repository if a stack of unknown origin suggests one.
+    const entries = [...partsOf(remote).keys()].filter((one) => stackOf(one) !== null);
+    const isOther =
+      sender === 'other' || (sender === 'unknown' && !hasSent(facts) && (await hasEntryOf('unknown', entries)));
+    return isOther ? 'undoesOther' : null;
+  }
+
   return {
     async judge(part: string, rules: Rules): Promise<Judgment> {
       const origin = originOf(part);
-      const facts = { part, origin, sender: await senderOf(part, origin) };
+      const owner = stackOf(part) === null ? 'unknown' : await ownerOf(part, origin);
+      const facts = { part, origin, owner, sender: await senderOf(part, origin) };
+      const doubt = await doubtOf(facts);
       const verdict = await verdictOf(facts, rules);
       // A clone that is behind lacks the Compose files too, so an outdated file stays outdated.
       const isDeleted = verdict !== 'outdated' && verdict !== 'foreign' && !partsOf(local).has(part);
-      return { ...facts, verdict: isDeleted && (await isBorrowedEntry(part, origin)) ? 'trimmed' : verdict };
+      return { ...facts, doubt, verdict: isDeleted && (await isBorrowedEntry(part, origin)) ? 'trimmed' : verdict };
     },
     /** Whether another repository has an entry in the controller's spec. */
-    async isShared(): Promise<boolean> {
-      for (const part of partsOf(remote).keys()) if ((await ownerOf(part, originOf(part))) === 'other') return true;
-      return false;
-    },
+    isShared: () => hasEntryOf('other', [...partsOf(remote).keys()]),
   };
 }

@@ -12,8 +12,8 @@ import { ABSENT, choicesOf, differingParts, entryPart, mergeParts, partsOf, stac
 
 /** Which parts of the local spec a push or a release sends. The controller keeps the others. */
 
-/** `skip`: a local edit that this command does not send. */
-type Outcome = 'send' | 'keep' | 'skip' | 'refuse';
+/** `skip`: a local edit that this command does not send. `protect`: it does not send the local version because of its `doubt`. */
+type Outcome = 'send' | 'keep' | 'skip' | 'protect' | 'refuse';
 
 export interface Decision extends Judgment {
   readonly outcome: Outcome;
@@ -47,14 +47,23 @@ const OUTCOMES: Readonly<Record<Judgment['verdict'], Outcome>> = {
 export const partsWith = ({ decisions }: Pick<SpecMerge, 'decisions'>, ...outcomes: readonly Outcome[]) =>
   decisions.flatMap(({ part, outcome }) => (outcomes.includes(outcome) ? part : []));
 
-/** @param needed the parts that the command works with, and that must not be outdated */
+/** A deployment is about one stack, so it leaves a doubtful change of anything else to `skep push`. */
+function outcomeInDeployment({ verdict, doubt }: Judgment): Outcome {
+  const outcome = OUTCOMES[verdict];
+  const isProtected = doubt === 'undoesOther' ? outcome !== 'keep' : doubt !== null && outcome === 'send';
+  return isProtected ? 'protect' : outcome;
+}
+
+/** @param needed the parts that the command works with, and that must not be outdated. An entry makes it a deployment */
 export function mergeForPush(specs: TwoSpecs, needed: readonly string[], paths: Paths, caller: Caller) {
+  const isDeployment = needed.some((part) => stackOf(part) !== null);
   return merge(specs, paths, caller, async (part, { judge, isShared }, releases) => {
     const judgment = await judge(part, { ignoresResults: false, undoesOwn: true });
     const { verdict, sender, origin } = judgment;
     if (needed.includes(part) && stackOf(part) !== null && origin.version === ABSENT)
       return { ...judgment, verdict: 'newer', isInScope: true, outcome: 'send' };
-    if (verdict !== 'outdated') return { ...judgment, isInScope: true, outcome: OUTCOMES[verdict] };
+    const outcome = isDeployment && !needed.includes(part) ? outcomeInDeployment(judgment) : OUTCOMES[verdict];
+    if (verdict !== 'outdated') return { ...judgment, isInScope: true, outcome };
     const stack = stackOf(part) ?? '';
     const project = releases.get(stack)?.origin;
     const name = project?.name ?? basename(repositoryOf(realPathOf(paths.specs)) ?? '');
@@ -69,14 +78,14 @@ export interface ReleaseScope {
   readonly stack: string;
   /** A second stack is released from another branch than the default one. */
   readonly isOnlyEntry: boolean;
-  /** A second stack is released with `--replace`. */
-  readonly replacesEntry: boolean;
+  /** Whether the release undoes the code that this commit sent the stack's entry with. */
+  readonly undoes: (commit: string) => Promise<boolean>;
   /** The entry names images from `skep set-image`, which count as an edit. */
   readonly hasImages: boolean;
 }
 
 /** Whether a release may send a part. It changes the entry of no other released stack, except to remove it. */
-export function isInReleaseScope(part: string, { local, remote }: TwoSpecs, scope: ReleaseScope): boolean {
+function isInReleaseScope(part: string, { local, remote }: TwoSpecs, scope: ReleaseScope): boolean {
   const stack = stackOf(part) ?? '';
   const entry = entryIn(local, stack);
   if (stack === scope.stack) return true;
@@ -97,11 +106,13 @@ export function mergeForRelease(specs: TwoSpecs, scope: ReleaseScope, paths: Pat
       return isOwn && isReleased(entryIn(local, scope.stack)) ? 'local' : 'remote';
     }
     const judgment = await judge(part, { ignoresResults, undoesOwn: false });
-    const outcome = OUTCOMES[judgment.verdict];
+    const outcome = isOwn ? OUTCOMES[judgment.verdict] : outcomeInDeployment(judgment);
     if (!isInReleaseScope(part, specs, scope))
-      return { ...judgment, isInScope: false, outcome: outcome === 'keep' ? 'keep' : 'skip' };
-    // A second stack's entry belongs to the code of its branch. An uncommitted one could not be restored.
-    const wins = isOwn && (theirs === ABSENT || (scope.replacesEntry && judgment.origin.commit !== null));
+      return { ...judgment, isInScope: false, outcome: outcome === 'keep' || outcome === 'protect' ? outcome : 'skip' };
+    // An entry belongs to the code of its commit. An uncommitted one could not be restored.
+    const { commit } = judgment.origin;
+    const wins =
+      isOwn && (theirs === ABSENT || (outcome !== 'send' && commit !== null && (await scope.undoes(commit))));
     return { ...judgment, isInScope: true, ...(wins ? { verdict: 'newer', outcome: 'send' } : { outcome }) };
   });
 }
@@ -123,7 +134,7 @@ async function merge(specs: TwoSpecs, paths: Paths, caller: Caller, decide: Deci
   }
   const { isIncomplete } = await searchHistory(paths.specs, decideAll, caller);
   const decisions = decided();
-  const staying = partsWith({ decisions }, 'keep', 'skip');
+  const staying = partsWith({ decisions }, 'keep', 'skip', 'protect');
   const kept = differing.filter((part) => results.get(part) === 'remote' || staying.includes(part));
   const earlier = decisions.flatMap(({ part, verdict }) =>
     verdict === 'outdated' && partsOf(local).has(part) ? [[part, versionOf(partsOf(local), part)] as const] : [],

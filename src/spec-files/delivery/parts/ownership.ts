@@ -74,5 +74,11 @@ export async function ownershipOf(
   const senderOf = (part: string, origin: PartOrigin): Promise<Relation> =>
     origin.repository.length > 0 ? relationOf(origin.repository, origin.commit) : ownerOf(part, origin);
 
-  return { ownerOf, senderOf };
+  /** Unlike `ownerOf`, this accepts only the remote's address: a fork has the commits, and any repository may edit an entry. */
+  function hasOwnAddress(part: string, { owner }: PartOrigin): boolean {
+    const release = releases.get(stackOf(part) ?? '');
+    return overlaps(owner?.length ? owner : release ? addressesOf(release.origin) : [], own);
+  }
+
+  return { ownerOf, senderOf, hasOwnAddress };
 }

@@ -11,7 +11,9 @@ import { chooseSpec } from '../../../../src/operations/deploy/release/choose-spe
 import { rememberSpec, specPublicationOf } from '../../../../src/operations/deploy/release/send-spec.ts';
 import { decodeFile, encodeFile, specIn } from '../../../../src/spec-files/delivery/cluster-files.ts';
 import { objectDestination } from '../../../../src/spec-files/delivery/destination.ts';
+import { compareCheckout } from '../../../../src/spec-files/delivery/parts/compare-checkout.ts';
 import { expectedSpecOf } from '../../../../src/spec-files/delivery/parts/expected-spec.ts';
+import { describeDifferences } from '../../../../src/spec-files/delivery/parts/explain-differences.ts';
 import { partsWith } from '../../../../src/spec-files/delivery/parts/merge-spec.ts';
 import { planFiles } from '../../../../src/spec-files/delivery/plan-files.ts';
 import { pushFiles } from '../../../../src/spec-files/delivery/push.ts';
@@ -24,13 +26,15 @@ import { aRelease } from '../../../support/releases.ts';
 
 /** Git repositories that share the files of one controller. A release here has its spec's steps, and builds nothing. */
 
-/** A spec, as one number for each of `metadata`, `engine` and the stacks. `wiki` has a stack file, and the others are released. */
+/** A spec, as one number for each of `metadata`, `engine` and the stacks. `wiki` and `mon` have a stack file, and the others are released. */
 export type Versions = Readonly<Record<string, number | undefined>>;
 
 function textOf({ metadata = 0, engine, ...entries }: Versions): string {
   const stacks = Object.entries(entries).flatMap(([name, version]) => {
     const entry = { name, compose: [`stacks/${name}/compose.yaml`], timeout: `${600 + (version ?? 0)}s` };
-    return version === undefined ? [] : { ...entry, ...(name !== 'wiki' && { format: 'Compose', released: true }) };
+    return version === undefined
+      ? []
+      : { ...entry, ...(name !== 'wiki' && name !== 'mon' && { format: 'Compose', released: true }) };
   });
   const settings = { provider: 'simulated', managers: { count: 1 }, engine: engine && { version: `28.5.${engine}` } };
   const head = { apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec' };
@@ -60,6 +64,7 @@ function parseVersions(text: string): Versions {
 }
 
 export const WIKI_FILE = 'stacks/wiki/compose.yaml';
+export const MON_FILE = 'stacks/mon/compose.yaml';
 export const wikiWith = (tag: number): string => `services: {web: {image: "wiki:${tag}"}}\n`;
 
 interface Result {
@@ -121,15 +126,17 @@ export function aSharedController() {
       const commit = { commit: git('rev-parse', 'HEAD'), subject: '', author: '', isDirty: false };
       return aRelease(1, { origin, commit, releasedBy: project, releasedAt: clock.now() });
     }
+    let planned: readonly string[] = [];
     async function release(stack: string, isReplacing: boolean): Promise<readonly string[]> {
       const [base, source] = [await store.read(), await sourceOf()];
-      const run = { name: stack, project: source.origin, isReplacing, keepsImages: false };
+      const run = { name: stack, project: source.origin, source: directory, isReplacing, keepsImages: false };
       const choice = await chooseSpec(await located(), run, base, paths, caller);
       const sent = choice.merge && partsWith(choice.merge, 'send').length === 0 ? null : choice.base;
       const withSpec = sent && (await specPublicationOf(choice, sent, base, paths, caller));
       const result = await store.publish(base, { stack, source, earlier: choice.merge?.earlier, ...withSpec });
       if (result === 'conflict') return release(stack, isReplacing);
       await rememberSpec(choice, sent, paths, caller);
+      planned = choice.sentLines ?? [];
       return choice.lines;
     }
     return {
@@ -140,6 +147,16 @@ export function aSharedController() {
       write,
       edit,
       versions: () => versionsIn(text()),
+      read: (path: string) => readFileSync(join(paths.specs, path), 'utf8'),
+      /** What the plan of the last release listed as sent. */
+      planned: () => planned.join('\n'),
+      /** The lines that `skep status` and `skep plan` print about this checkout. */
+      async differences(): Promise<string> {
+        const [local, { located: remote, set }] = [await located(), await store.read()];
+        if (!remote || !set?.pushed) throw new Error('nothing was pushed');
+        const comparison = await compareCheckout({ local, remote, pushed: set.pushed }, paths, caller);
+        return describeDifferences('demo', 'demo.yaml', comparison).join('\n');
+      },
       commit(changes?: Versions): void {
         if (changes) edit(changes);
         git('commit', '--all', '--allow-empty', '--message', 'Change');
@@ -199,12 +216,13 @@ export function aSharedController() {
     job: (project: string, branch = 'main') =>
       clone(project, ['--depth=1', `--branch=${branch}`], { SKEP_PIPELINE: 'true' }),
     /** A repository with one commit. It is its own remote, so its clones have the same address. */
-    repository(project: string, versions: Versions) {
+    repository(project: string, versions: Versions, hasRemote = true) {
       gitIn(root, 'init', '--initial-branch=main', project);
       const created = checkout(project, join(root, project));
-      created.git('remote', 'add', 'origin', `file://${created.directory}`);
+      if (hasRemote) created.git('remote', 'add', 'origin', `file://${created.directory}`);
       created.write('demo.yaml', textOf(versions));
       if (project === 'wiki') created.write(WIKI_FILE, wikiWith(0));
+      if (versions.mon) created.write(MON_FILE, wikiWith(0));
       created.git('add', '--all');
       created.commit();
       return created;
@@ -216,7 +234,7 @@ export type SharedController = ReturnType<typeof aSharedController>;
 export type Checkout = ReturnType<SharedController['clone']>;
 
 /** Runs the `cp` that a message offers. */
-export const takeOffer = ({ output }: Result): void =>
+export const takeOffer = ({ output }: Pick<Result, 'output'>): void =>
   void execFileSync('sh', ['-c', /\bcp .*/.exec(output)?.[0] ?? 'false']);
 
 /**

@@ -1,0 +1,118 @@
+import type { Caller } from '../../../base/caller.ts';
+import type { FileSet } from '../../../model/installed/file-set.ts';
+import type { Paths } from '../../../model/paths.ts';
+import { isReleased } from '../../../model/stack-source.ts';
+import { specsPath } from '../cluster-files.ts';
+import { saveControllerFile, saveControllerSpec } from '../controller-spec.ts';
+import { unseenPaths } from '../overwrite-check.ts';
+import { entryIn } from '../releases.ts';
+import { differingFilesOf } from './differing-files.ts';
+import { type Sent, withTakenParts } from './explain-merge.ts';
+import { ancestryOf } from './history.ts';
+import type { TwoSpecs } from './judge-part.ts';
+import { withoutFilesOf } from './merge-files.ts';
+import { type Decision, mergeForPush, partsWith, type SpecMerge } from './merge-spec.ts';
+import { originsIn } from './origins.ts';
+import { partsOf, stackOf } from './spec-parts.ts';
+
+/** How a checkout's spec and files differ from the controller's, and what resolves each difference. It sends nothing. */
+
+/**
+ * - `push`: the local version is newer.
+ * - `pull`: the upstream branch has the controller's version.
+ * - `replace`: a release with `--replace` sends this entry.
+ * - `take`: the history must first have the controller's version.
+ * - `takeOther`: the same, for what another repository has sent.
+ * - `unlisted`: an entry that this file has never had or deleted, such as that of a preview.
+ */
+export type Remedy = 'push' | 'pull' | 'replace' | 'take' | 'takeOther' | 'unlisted';
+
+export interface CheckoutDifference extends Sent {
+  readonly remedy: Remedy;
+  /** Set for a file: its path in the file set. */
+  readonly file?: string;
+  /** `skep push` is refused because of it. */
+  readonly blocksPush: boolean;
+  /** `skep push` would send the local version. */
+  readonly isPushed: boolean;
+}
+
+export interface CheckoutComparison {
+  readonly differences: readonly CheckoutDifference[];
+  /** Copies the controller's version of everything with the remedy `take` or `takeOther`. Null if it cannot be saved. */
+  readonly takeCommand: string | null;
+  /** See `SpecMerge`. */
+  readonly isIncomplete: boolean;
+}
+
+export async function compareCheckout(specs: TwoSpecs, paths: Paths, caller: Caller): Promise<CheckoutComparison> {
+  const merge = await mergeForPush(specs, [], paths, caller);
+  const parts = merge.decisions.flatMap((decision): CheckoutDifference | [] => {
+    const { part, origin, outcome } = decision;
+    const remedy = remedyOf(decision, specs);
+    return remedy ? { part, origin, remedy, blocksPush: outcome === 'refuse', isPushed: outcome === 'send' } : [];
+  });
+  const [isInHead, isInUpstream] = [
+    ancestryOf(paths.specs, caller),
+    ancestryOf(paths.specs, caller, [], '@{upstream}'),
+  ];
+  const differences: CheckoutDifference[] = [];
+  for (const one of [...parts, ...(await compareFiles(merge, paths, caller))]) {
+    const { commit } = one.origin;
+    const isBehind = !one.isPushed && commit !== null && (await isInUpstream(commit)) && !(await isInHead(commit));
+    differences.push(isBehind ? { ...one, remedy: 'pull' } : one);
+  }
+  const taken = differences.filter(({ remedy }) => remedy === 'take' || remedy === 'takeOther');
+  return { differences, takeCommand: await saveTaken(taken, merge, paths), isIncomplete: merge.isIncomplete };
+}
+
+/** Null for the entry of another repository that the file does not list. */
+function remedyOf(
+  { part, verdict, outcome, doubt, sender, owner, origin }: Decision,
+  { local, remote }: TwoSpecs,
+): Remedy | null {
+  if (verdict === 'foreign' || verdict === 'trimmed') return null;
+  if (doubt === 'undoesOther') return 'takeOther';
+  const stack = stackOf(part);
+  const isUnlisted = stack !== null && !partsOf(local).has(part);
+  if (outcome === 'send') return 'push';
+  if (isUnlisted && verdict === 'outdated') return 'unlisted';
+  const isOwnRelease =
+    stack !== null && owner !== 'other' && [local, remote].every((one) => isReleased(entryIn(one, stack)));
+  if (isOwnRelease && origin.commit !== null) return 'replace';
+  return (stack === null ? sender : owner) === 'other' ? 'takeOther' : 'take';
+}
+
+async function compareFiles(merge: SpecMerge, paths: Paths, caller: Caller): Promise<readonly CheckoutDifference[]> {
+  const { local, remote, pushed } = merge;
+  const differing = Object.keys(await differingFilesOf(local, pushed.files, paths, caller));
+  if (differing.length === 0) return [];
+  const staying = partsWith(merge, 'keep', 'refuse');
+  const travelling = await differingFilesOf(
+    withoutFilesOf((part) => staying.includes(part), local),
+    pushed.files,
+    paths,
+    caller,
+  );
+  const set: FileSet = { sequence: 0, git: null, pushed };
+  const unseen = await unseenPaths(local.document.name ?? '', set, { ...pushed.files, ...travelling }, paths, caller);
+  const originOf = originsIn(pushed, remote);
+  return differing.map((file) => {
+    const isPushed = file in travelling && !unseen.includes(file);
+    const remedy = isPushed ? 'push' : 'take';
+    return { part: specsPath(file), file, origin: originOf(file), remedy, blocksPush: unseen.includes(file), isPushed };
+  });
+}
+
+async function saveTaken(taken: readonly CheckoutDifference[], merge: SpecMerge, paths: Paths): Promise<string | null> {
+  const { local, pushed } = merge;
+  const parts = taken.flatMap(({ part, file }) => (file ? [] : part));
+  const commands =
+    parts.length > 0 ? [await saveControllerSpec(withTakenParts(merge, parts), local.file.path, paths)] : [];
+  for (const { part, file } of taken) {
+    const content = file && pushed.files[file];
+    if (content !== undefined)
+      commands.push(await saveControllerFile(local.document.name ?? '', part, Buffer.from(content, 'base64'), paths));
+  }
+  return commands.length === 0 || commands.includes(null) ? null : commands.join(' && ');
+}

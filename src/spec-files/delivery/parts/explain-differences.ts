@@ -1,0 +1,60 @@
+import { ON_CONTROLLER_HOST, SKEP } from '../../../model/commands.ts';
+import { dayAndTime } from '../../../report/time.ts';
+import type { CheckoutComparison, CheckoutDifference, Remedy } from './compare-checkout.ts';
+import { ABSENT, stackOf } from './spec-parts.ts';
+
+/** What `skep status` and `skep plan` say about a checkout that differs from the controller: one line for each remedy. */
+
+function nameOf({ part, origin: { version, by, at, earlier } }: CheckoutDifference): string {
+  if (version !== ABSENT) return `${part} (sent by ${by}, ${dayAndTime(at)})`;
+  return earlier.length > 0 ? `${part} (removed by ${by}, ${dayAndTime(at)})` : `${part} (absent)`;
+}
+
+const namesOf = (some: readonly CheckoutDifference[]): string => some.map(nameOf).join(', ');
+
+/** @param shown the spec's file */
+export function describeDifferences(
+  cluster: string,
+  shown: string,
+  { differences, takeCommand, isIncomplete }: CheckoutComparison,
+): readonly string[] {
+  const of = (remedy: Remedy) => differences.filter((one) => one.remedy === remedy);
+  const line = (remedy: Remedy, describe: (names: string, some: readonly CheckoutDifference[]) => string) =>
+    of(remedy).length > 0 ? [describe(namesOf(of(remedy)), of(remedy))] : [];
+  const [push, pull] = [SKEP.push(cluster), ON_CONTROLLER_HOST.pullCommits()];
+  const restore = `To deploy yours instead, commit that copy, run ${ON_CONTROLLER_HOST.revertCommits(['HEAD'])}, and then ${push}.`;
+  const copy = takeCommand
+    ? `${restore} To copy the controller's version: ${takeCommand}`
+    : `To get a command that copies the controller's version, run in a writable clone: ${SKEP.status(cluster)}`;
+  const blockers = differences.flatMap(({ part, blocksPush }) => (blocksPush ? part : []));
+  const undone = of('takeOther').flatMap(({ part, isPushed }) => (isPushed ? part : []));
+  const lines = [
+    ...line('pull', (names) => `This clone is behind the controller's ${names}. Run: ${pull}`),
+    ...of('replace').map(
+      (one) =>
+        `The controller has another version of ${nameOf(one)}. If this clone is behind, run ${pull}. To replace that entry and its release with this checkout's: ${SKEP.replaceRelease(cluster, stackOf(one.part) ?? '')}`,
+    ),
+    ...line(
+      'take',
+      (names) => `The controller has another version of ${names}. If this clone is behind, run ${pull}. ${copy}`,
+    ),
+    ...line('takeOther', (names) => {
+      const effect = undone.length > 0 ? ` The next push from here would undo that for ${undone.join(', ')}.` : '';
+      return `Another repository has changed ${names}.${effect} ${copy}`;
+    }),
+    ...line('unlisted', (names, some) => {
+      const stack = some.length === 1 ? stackOf(some[0]?.part ?? '') : null;
+      const refusal = some.some(({ blocksPush }) => blocksPush)
+        ? ' A push is refused meanwhile, and prints a command that adds the entry.'
+        : '';
+      return `The controller also has ${names}, which ${shown} does not list.${refusal} If this clone is behind, run ${pull}. To remove a stack: ${SKEP.pushWithoutStack(cluster, stack ?? 'STACK')}`;
+    }),
+    ...line('push', (names) => {
+      const step = blockers.length > 0 ? `First resolve ${blockers.join(', ')}, and then run` : 'To send your version';
+      return `This checkout is newer than the controller's ${names}. ${step}: ${push}`;
+    }),
+  ];
+  const shallow =
+    'This clone is shallow, and git could not fetch more history, so a revert looks like an earlier version.';
+  return [...lines, ...(isIncomplete && lines.length > 0 ? [shallow] : [])].map((text) => `${cluster}: ${text}`);
+}

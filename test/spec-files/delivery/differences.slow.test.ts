@@ -1,0 +1,246 @@
+import { describe, expect, it, vi } from 'vitest';
+import { runAdvice } from '../../support/run-advice.ts';
+import { aSharedController, type Checkout, MON_FILE, takeOffer, threeProjects, wikiWith } from './support/projects.ts';
+
+const SILENT = { isRefused: false, output: '' };
+const note = (pattern: RegExp) => ({ isRefused: false, output: expect.stringMatching(pattern) });
+
+async function aShop(hasRemote = true) {
+  const controller = aSharedController();
+  const shop = controller.repository('shop', { engine: 1, shop: 1, mon: 1 }, hasRemote);
+  await shop.push();
+  await shop.release();
+  return { controller, shop };
+}
+
+/** Takes the steps that a message lists after its `cp`. */
+async function copyRevertAndPush(checkout: Checkout): Promise<void> {
+  const output = await checkout.differences();
+  expect(output).toContain('commit that copy, run git revert HEAD, and then skep push demo');
+  takeOffer({ output });
+  checkout.commit();
+  checkout.git('revert', '--no-edit', 'HEAD');
+  expect((await checkout.push()).isRefused).toBe(false);
+}
+
+describe('a release', () => {
+  it.each([
+    ['both have a remote', true, true],
+    ['the shop has no remote', false, true],
+    ['the blog has no remote', true, false],
+    ['neither has a remote', false, false],
+  ])("does not undo another repository's setting with the revert of its copy, if %s", async (_, ofShop, ofBlog) => {
+    const controller = aSharedController();
+    const shop = controller.repository('shop', { shop: 1 }, ofShop);
+    await shop.push();
+    await shop.release();
+    const blog = controller.repository('blog', { blog: 1 }, ofBlog);
+    await blog.release();
+    shop.commit({ engine: 2, metadata: 2 });
+    await shop.release();
+    blog.commit({ engine: 2, metadata: 2 });
+    await blog.release();
+    blog.git('revert', '--no-edit', 'HEAD');
+    const result = await blog.release();
+    expect(result).toEqual(note(/not change metadata \(sent by shop.*, engine \(sent by shop/));
+    expect(controller.versions()).toMatchObject({ engine: 2, metadata: 2, shop: 1 });
+    expect((await blog.differences()).match(/^demo: Another .* would undo that for metadata, engine\./gm)).toHaveLength(
+      1,
+    );
+    const pushed = await runAdvice(result.output, 'skep push demo', () => blog.push());
+    // Without the shop's remote, the blog looks like a clone that lacks an entry.
+    expect(pushed.isRefused).toBe(!ofShop);
+    if (pushed.isRefused) {
+      takeOffer(pushed);
+      await blog.push();
+    }
+    expect([controller.versions().engine, controller.versions().metadata]).toEqual([undefined, 0]);
+  });
+
+  it('does not repeat a reverted setting because its copy is committed late', async () => {
+    const { controller, shop, blog } = await threeProjects();
+    for (const engine of [2, 1]) {
+      shop.commit({ engine });
+      await shop.release();
+    }
+    blog.commit({ engine: 2 });
+    expect([await controller.job('blog').release(), controller.versions().engine]).toEqual([
+      note(/not change engine/),
+      1,
+    ]);
+  });
+
+  it('reverts its own setting in a repository without a remote', async () => {
+    const { controller, shop } = await aShop(false);
+    for (const engine of [2, 1]) {
+      shop.edit({ engine });
+      expect(await shop.release()).toEqual(SILENT);
+      shop.commit();
+    }
+    shop.commit({ mon: undefined });
+    expect([await shop.release(), controller.versions()]).toEqual([SILENT, { metadata: 0, engine: 1, shop: 1 }]);
+  });
+
+  it("takes the entry back with the code, but not a colleague's later one", async () => {
+    const { controller, shop } = await aShop();
+    const laptop = controller.clone('shop');
+    laptop.commit({ shop: 2 });
+    await laptop.release();
+    laptop.git('reset', '--hard', 'HEAD~');
+    expect([await laptop.release(), controller.versions().shop]).toEqual([SILENT, 1]);
+    expect(laptop.planned()).toMatch(/shop.*timeout: .*2s → .*1s/);
+
+    laptop.commit();
+    await laptop.release();
+    shop.commit({ shop: 3 });
+    await shop.push();
+    laptop.git('reset', '--hard', 'HEAD~');
+    expect([await laptop.release(), controller.versions().shop]).toEqual([note(/keeps its stacks.shop/), 3]);
+  });
+
+  it('with --replace leaves an entry that no commit has', async () => {
+    const { controller, shop } = await aShop();
+    shop.edit({ shop: 2 });
+    await shop.release();
+    const clone = controller.clone('shop');
+    expect(await clone.release('shop', true)).toEqual(note(/keeps its stacks.shop[^\n]*$/));
+    expect(await clone.differences()).not.toContain('--replace');
+    await copyRevertAndPush(clone);
+    expect(controller.versions().shop).toBe(1);
+  });
+
+  it('sends a file only with its entry, and names the others', async () => {
+    const { controller, shop } = await aShop();
+    const named = note(/not send your version of stacks\/mon\/compose.yaml \(.* sent by shop/);
+    shop.write(MON_FILE, wikiWith(2));
+    shop.edit({ shop: 2 });
+    expect([await shop.release(), controller.file(MON_FILE)]).toEqual([named, wikiWith(0)]);
+    shop.commit();
+    shop.commit({ shop: 3 });
+    expect([await controller.job('shop').release(), controller.layer()?.commit]).toEqual([named, null]);
+    shop.commit({ mon: 2 });
+    const job = controller.job('shop');
+    expect([await job.release(), controller.file(MON_FILE)]).toEqual([SILENT, wikiWith(2)]);
+    expect(job.planned()).toContain(`file ${MON_FILE}`);
+  });
+
+  it.each(['has no remote', 'was cloned'])(
+    'leaves the entries of a repository that %s to a push, which asks',
+    async (kind) => {
+      const { controller, shop } = await aShop(kind === 'was cloned');
+      const blog = kind === 'was cloned' ? controller.clone('shop') : controller.repository('blog', shop.versions());
+      blog.git('remote', 'set-url', 'origin', 'file:///blog');
+      blog.commit({ shop: undefined, mon: undefined, blog: 1 });
+      const result = await blog.release('blog');
+      expect(result).toEqual(note(/not remove .*stacks.mon \(sent by shop/));
+      // As skep deploy does for a copied stack.
+      expect(await blog.push({ needed: ['stacks.blog'] })).toEqual(note(/not remove .*stacks.mon/));
+      expect(controller.versions()).toMatchObject({ shop: 1, mon: 1, blog: 1 });
+      const confirmRemoval = vi.fn(async () => {});
+      await runAdvice(result.output, 'skep push demo', () => blog.push({ confirmRemoval }));
+      expect([confirmRemoval.mock.calls, controller.versions().mon]).toEqual([
+        [[expect.arrayContaining(['mon'])]],
+        undefined,
+      ]);
+    },
+  );
+
+  it("removes its own repository's entry, and so does a push, without a question", async () => {
+    const { controller, shop } = await aShop();
+    shop.commit({ mon: undefined });
+    expect([await controller.job('shop').release(), controller.versions().mon]).toEqual([SILENT, undefined]);
+    shop.commit({ shop: undefined });
+    const confirmRemoval = vi.fn(async () => {});
+    await shop.push({ confirmRemoval });
+    expect([confirmRemoval.mock.calls, controller.versions().shop]).toEqual([[], undefined]);
+  });
+});
+
+describe('the advice for a checkout that differs', () => {
+  it('is a push for a newer version, also after a release that has skipped it', async () => {
+    const { controller, shop } = await aShop();
+    expect(await shop.differences()).toBe('');
+    shop.write(MON_FILE, wikiWith(2));
+    shop.commit({ shop: 2 });
+    await shop.release();
+    const lines = await shop.differences();
+    expect(lines).toMatch(
+      /^demo: This checkout is newer than the controller's stacks\/mon\/compose.yaml \(sent by shop/,
+    );
+    await runAdvice(lines, 'skep push demo', () => shop.push());
+    expect([await shop.differences(), controller.file(MON_FILE)]).toEqual(['', wikiWith(2)]);
+  });
+
+  it('is a pull for a clone that is behind, and only that once it has fetched', async () => {
+    const { controller, shop } = await aShop();
+    const behind = controller.clone('shop');
+    shop.write(MON_FILE, wikiWith(2));
+    shop.commit({ engine: 2, shop: 2 });
+    await shop.push();
+    expect(await behind.differences()).toContain('If this clone is behind, run git pull.');
+    behind.git('fetch');
+    const lines = await behind.differences();
+    expect(lines).toMatch(/^demo: This clone is behind .*engine .*stacks.shop .*compose.yaml .*Run: git pull$/);
+    await runAdvice(lines, 'git pull', async () => behind.git('pull'));
+    expect(await behind.differences()).toBe('');
+  });
+
+  it('is --replace for the entry of an abandoned branch, and a reverted copy for its setting and file', async () => {
+    const { controller } = await aShop();
+    const laptop = controller.clone('shop');
+    laptop.git('checkout', '-b', 'trial');
+    laptop.write(MON_FILE, wikiWith(2));
+    laptop.commit({ engine: 2, shop: 2 });
+    await laptop.push();
+    const main = controller.clone('shop');
+    const replace = 'skep deploy demo --name shop --replace';
+    expect((await main.release()).output).toContain(replace);
+    await runAdvice(await main.differences(), replace, () => main.release('shop', true));
+    expect(controller.versions()).toMatchObject({ engine: 2, shop: 1 });
+    expect((await main.push()).isRefused).toBe(true);
+    await copyRevertAndPush(main);
+    expect([controller.versions().engine, controller.file(MON_FILE), await main.differences()]).toEqual([
+      1,
+      wikiWith(0),
+      '',
+    ]);
+  });
+
+  it("takes one line for another repository's settings, and its copy leaves a preview alone", async () => {
+    const { controller, shop, blog } = await threeProjects();
+    const preview = controller.clone('shop');
+    preview.edit({ preview: 1 });
+    await preview.release('preview');
+    blog.commit({ engine: 2, metadata: 2 });
+    await blog.release();
+    expect((await shop.differences()).split('\n')).toEqual([
+      expect.stringMatching(/Another repository has changed metadata \(sent by blog.*, engine \(sent by blog/),
+      expect.stringMatching(/also has stacks.preview .*skep push demo --remove-stack preview$/),
+    ]);
+    await copyRevertAndPush(shop);
+    expect(controller.versions()).toMatchObject({ engine: 1, metadata: 0, preview: 1, blog: 1 });
+  });
+
+  it('omits secrets and ignored files, but not a committed env file', async () => {
+    const { shop } = await aShop();
+    const compose = `services: {web: {image: web, env_file: [tag.env, local.env]}}
+secrets: {key: {file: key.txt}}
+configs: {site: {file: site.conf}, own: {file: own.conf}}
+`;
+    const write = (text: string) => {
+      for (const name of ['tag.env', 'local.env', 'key.txt', 'site.conf', 'own.conf'])
+        shop.write(`stacks/mon/${name}`, text);
+    };
+    shop.write(MON_FILE, compose);
+    shop.write('.gitignore', 'own.conf\n');
+    write('A=1\n');
+    shop.git('add', '--all', '--', '.', ':!*local.env');
+    shop.commit();
+    await shop.push();
+    write('A=2\n');
+    expect((await shop.differences()).match(/stacks\/mon\/\S+/g)).toEqual([
+      'stacks/mon/site.conf',
+      'stacks/mon/tag.env',
+    ]);
+  });
+});
