@@ -121,7 +121,7 @@ it('releases each of them in turn, and the shop with skep 0.11', async () => {
   expect(await releaseInJob(bea, '4')).toContain('stacks.blog.timeout');
   expect(await pages()).toEqual(['3 swordfish1', '2 staging1', '4 blog1']);
   const reports = await bea.type('skep wait prod --for Deployed && skep status prod');
-  expect(reports).not.toMatch(/not the checked-out|does not have this version/);
+  expect(reports).not.toMatch(/not the checked-out|is newer than|has another version/);
 });
 
 it('brings all three stacks back on a new server, with their secrets and data', async () => {
@@ -159,11 +159,8 @@ it('brings all three stacks back on a new server, with their secrets and data', 
 
 it("removes the blog from the shop's repository, which then releases as before", async () => {
   const { ana } = site;
-  const block = guide('several-applications.md')('Remove an application', 0, { '~/': '../' });
-  const [before = '', after = ''] = block.split('# then delete the entry');
-  await ana.type(`git pull -q\n${before}`);
-  changeSpec(ana, { stacks: yamlOf(ana).spec.stacks.filter(({ name }: { name: string }) => name !== 'blog') });
-  await ana.type(after);
+  const script = { 'stack blog': 'stack blog --yes-i-know prod' };
+  await ana.type(`git pull -q\n${guide('several-applications.md')('Remove an application', 0, script)}`);
   await releaseInJob(ana, '5');
   await expect.poll(pages, { interval: 2_000 }).toEqual(['5 swordfish1', '3 staging1', expect.stringMatching(/Error/)]);
 });

@@ -50,7 +50,7 @@ export async function findOnInstance(name: string | undefined, paths: Paths, con
   return located.document.spec && runsOnInstance(located.document.spec) ? located : null;
 }
 
-async function onlyInstalledCluster(paths: Paths, context: CliContext): Promise<string> {
+export async function onlyInstalledCluster(paths: Paths, context: CliContext): Promise<string> {
   const { specs } = paths;
   const names = (await installedClusters(specs, context)).map(({ name }) => name);
   const [only] = names;

@@ -8,9 +8,12 @@ import { runProgram } from '../../../src/base/run-program.ts';
 import type { CliContext } from '../../../src/cli/context.ts';
 import { deploy } from '../../../src/cli/deploy/deploy.ts';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
+import type { RemovalAccess } from '../../../src/cli/install/removal-access.ts';
+import { removeStack } from '../../../src/cli/install/remove-stack.ts';
 import { runSecrets, type SecretsRequest } from '../../../src/cli/secrets/run-secrets.ts';
 import { createStacks } from '../../../src/controller/stacks/stacks.ts';
 import { expand } from '../../../src/model/desired.ts';
+import type { ClusterName } from '../../../src/model/ids.ts';
 import { type FileSet, filesOf } from '../../../src/model/installed/file-set.ts';
 import { stackSourceSchema } from '../../../src/model/stack-source.ts';
 import type { DeployRequest } from '../../../src/operations/deploy/deploy-plan.ts';
@@ -60,6 +63,14 @@ export interface RunOptions extends Partial<DeployRequest> {
   readonly races?: number;
   /** Runs just before the publication. */
   readonly beforePublish?: () => Promise<unknown>;
+}
+
+interface RemovalOptions {
+  readonly yesIKnow?: string;
+  /** What the operator types. Without it, there is no terminal. */
+  readonly answer?: string;
+  /** Replaces the reconciliation between two polls. */
+  readonly onSleep?: () => Promise<void>;
 }
 
 export async function aTeam(files: Readonly<Record<string, string>> = {}) {
@@ -141,6 +152,9 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
       deploy: (options: RunOptions = {}) => runDeploy(directory, user, options),
       /** As `skep secrets` does. */
       secrets: (request: Partial<SecretsRequest> = {}) => runSecretsIn(directory, request),
+      /** As `skep push --remove-stack` does. */
+      removeStack: (stack: string, options: RemovalOptions = { yesIKnow: 'demo' }) =>
+        runRemoval(directory, stack, options),
       /** As `skep plan` does. */
       async plan() {
         const provider = async () => ({ ...sim.provider, close: async () => {} });
@@ -173,6 +187,43 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
     const store = fileSetReleaseStore({ cluster: 'demo', destination, paths }, context);
     const code = await runSecrets({ cluster: 'demo', ...request }, paths, context, (_located, _paths, _context, use) =>
       use(store),
+    ).catch((error) => exitCodeOf(error, output));
+    return { code, output: output.text() };
+  }
+
+  async function runRemoval(cwd: string, stack: string, { yesIKnow, answer, onSleep = reconcile }: RemovalOptions) {
+    const output = createOutput();
+    const context: CliContext = {
+      ...harness.context,
+      cwd,
+      env: { PATH: process.env.PATH },
+      stdout: output,
+      stderr: output,
+      clock: { ...sim.clock, sleep: () => onSleep() },
+      ask: async () => answer ?? null,
+    };
+    const access: RemovalAccess = {
+      destination,
+      async confirm(change) {
+        const request = {
+          id: `confirm-${stored?.sequence}`,
+          by: 'ana',
+          at: sim.clock.now(),
+          reason: null,
+          until: null,
+        };
+        sim.intents.push({ ...request, kind: 'confirm-change', change });
+      },
+      async removeServices(name) {
+        await sim.provider.stacks?.remove('demo' as ClusterName, name, null, context.signal);
+      },
+    };
+    const paths = pathsOf({ status: join(root, 'status') }, context);
+    const code = await removeStack(
+      { cluster: 'demo', stack, yesIKnow },
+      paths,
+      context,
+      (_located, _paths, _context, use) => use(access),
     ).catch((error) => exitCodeOf(error, output));
     return { code, output: output.text() };
   }

@@ -2,7 +2,7 @@ import { SKEP } from '../../../model/commands.ts';
 import { commandStep, diagnosed } from '../../../model/diagnosis.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { ObservedStack } from '../../../model/stack.ts';
-import { confirmation } from '../confirmation.ts';
+import { confirmation, removalSubjectOf } from '../confirmation.ts';
 import type { LiveSituation } from '../situation.ts';
 import { emptyRecord } from './deployment/progress.ts';
 import { remainingBackoffMs, STACK_RECHECK_MS, type StackPlan } from './stack-plan.ts';
@@ -23,7 +23,7 @@ export function evaluateRemovedStack({ name, inProgress, last }: ObservedStack, 
   if (inProgress?.kind === 'remove-deployment')
     return { state: 'Removing', cause: 'Docker is removing the stack', recheckMs: STACK_RECHECK_MS };
   if (!situation.hasSpec) return { state: 'Healthy', cause: 'the cluster spec is missing: no changes are made' };
-  const approval = confirmation(situation, `remove ${name}`);
+  const approval = confirmation(situation, removalSubjectOf(name));
   if (deletionPolicy === 'Confirm' && !approval.isConfirmed && stackRecord?.hash !== REMOVING_HASH) {
     const cause = 'the stack is no longer in the cluster spec, and deletionPolicy is Confirm';
     const removal = commandStep('', SKEP.confirm(situation.record.cluster, approval.change), ' removes it');

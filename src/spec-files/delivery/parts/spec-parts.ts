@@ -80,10 +80,16 @@ export function editParts(local: LocatedSpec, values: Parts): LocatedSpec | null
 /** The copy to send. Its entries have the controller's order, or the spec's hash would change with each sender. */
 export function mergeParts(local: LocatedSpec, remote: LocatedSpec, kept: readonly string[]): LocatedSpec {
   if (kept.length === 0) return local;
-  const cluster = local.document.name ?? '';
-  const value = documentWith(local, pickParts(remote, kept), partsOf(remote));
-  const { text } = local.file;
-  return withText(local, patchText(text, cluster, value, 2) ?? rewriteText(text, cluster, value));
+  return withDocument(local, documentWith(local, pickParts(remote, kept), partsOf(remote)));
+}
+
+/** A copy to send. Unlike `editParts`, it resolves an anchor that is in the way. */
+export const withoutPart = (located: LocatedSpec, part: string): LocatedSpec =>
+  withDocument(located, documentWith(located, new Map([[part, undefined]]), partsOf(located)));
+
+function withDocument(located: LocatedSpec, value: unknown): LocatedSpec {
+  const [{ text }, cluster] = [located.file, located.document.name ?? ''];
+  return withText(located, patchText(text, cluster, value, 2) ?? rewriteText(text, cluster, value));
 }
 
 function documentWith(local: LocatedSpec, values: Parts, order: Parts): unknown {
