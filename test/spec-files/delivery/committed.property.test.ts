@@ -115,6 +115,11 @@ async function followAdvice(world: World): Promise<void> {
     clone.git('revert', '--no-edit', 'HEAD');
   }
   const pushed = output.includes('skep push demo') ? await clone.push() : null;
+  // The entry of a repository without a remote may be one that this clone has not pulled.
+  if (pushed?.isRefused && output.includes('prints a command that adds the entry')) {
+    takeOffer(pushed);
+    await clone.push();
+  }
   // A release is refused while another part has a conflict.
   if ((await clone.differences()).includes('--replace')) await clone.release('shop', true);
   const context = JSON.stringify({ first, output, pushed });

@@ -221,6 +221,16 @@ describe('the advice for a checkout that differs', () => {
     expect(controller.versions()).toMatchObject({ engine: 1, metadata: 0, preview: 1, blog: 1 });
   });
 
+  it('is a remote for the repository whose entry blocks a push', async () => {
+    const { controller, shop } = await aShop();
+    const blog = controller.repository('blog', { engine: 1, blog: 1 }, false);
+    await blog.release();
+    expect(await shop.differences()).toMatch(/also has stacks.blog .*A push is refused.*give that a git remote/);
+    blog.git('remote', 'add', 'origin', 'file:///blog');
+    await blog.release();
+    expect([await shop.differences(), await shop.push()]).toEqual(['', SILENT]);
+  });
+
   it('omits secrets and ignored files, but not a committed env file', async () => {
     const { shop } = await aShop();
     const compose = `services: {web: {image: web, env_file: [tag.env, local.env]}}

@@ -45,7 +45,7 @@ export function describeDifferences(
     ...line('unlisted', (names, some) => {
       const stack = some.length === 1 ? stackOf(some[0]?.part ?? '') : null;
       const refusal = some.some(({ blocksPush }) => blocksPush)
-        ? ' A push is refused meanwhile, and prints a command that adds the entry.'
+        ? ' A push is refused meanwhile, and prints a command that adds the entry. If it is from another repository, give that a git remote, and release it again.'
         : '';
       return `The controller also has ${names}, which ${shown} does not list.${refusal} If this clone is behind, run ${pull}. To remove a stack: ${SKEP.pushWithoutStack(cluster, stack ?? 'STACK')}`;
     }),
