@@ -78,6 +78,8 @@ interface World {
   maker: Clone;
   /** The hash of the Compose file in the release's commit. */
   code: string;
+  /** A release has taken the entry back, so a later edit may be in conflict with it. */
+  hasReplacedEntry?: true;
   /** Every image that a release has had. */
   readonly images: Set<string | undefined>;
 }
@@ -144,7 +146,9 @@ async function checkRun(world: World, clone: Clone, flag: string, n: number, mea
   if (code === null || (code !== 0 && sequence === production.sequence)) {
     expect([productionOf(team), runningImageOf(team)], output).toEqual([production, running]);
     if (code === null) return false;
-    const hasOlderSpec = /Both .* have changed/.test(output) && timeoutIn(clone.read('clusters/demo.yaml')) < timeout;
+    const hasOlderSpec =
+      /Both .* have changed/.test(output) &&
+      (world.hasReplacedEntry || timeoutIn(clone.read('clusters/demo.yaml')) < timeout);
     const hasUndoneKey = stack?.rollback?.cancelSteps?.some(({ changes }) => changes?.includes('variable STRIPE_KEY'));
     const isRolledBack = stack?.rollback && (options.buildMode || hasUndoneKey);
     expect(!isDescendant || hasOlderSpec || isRolledBack, output).toBeTruthy();
@@ -154,7 +158,11 @@ async function checkRun(world: World, clone: Clone, flag: string, n: number, mea
   expect([after.commit?.commit, after.commit?.isDirty]).toEqual([clone.head(), status !== '']);
   expect(after.env).toBe(flag === 'rotate' ? before.env.replace(/KEY=.*/, `KEY=swordfish${n}0`) : before.env);
   expect(after.compose).toBe(clone.read('compose.yaml'));
-  expect(timeout).toBeGreaterThanOrEqual(production.timeout);
+  // The entry goes back only with the code.
+  if (timeout < production.timeout) {
+    expect([flag === 'replace' || !isDescendant, timeout]).toEqual([true, timeoutIn(clone.read('clusters/demo.yaml'))]);
+    world.hasReplacedEntry = true;
+  }
   if (options.buildMode) expect([after.image, after.imageCommit]).toEqual([before.image, before.imageCommit]);
   else if (after.image !== before.image) expect(after.imageCommit).toEqual(after.commit);
   // A squash onto a branch that has moved has another tree, but the same code.

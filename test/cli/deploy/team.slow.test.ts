@@ -207,7 +207,9 @@ describe('a stack whose controller keeps its release', () => {
     expect(ben.read('clusters/demo.yaml')).toMatch(/timeout: 30m.*registryAuth: true/s);
     ben.git('checkout', '--', '.');
     await expect(ben.push()).rejects.toThrow(/Nothing was sent.*\n {2}cp /s);
-    expect((await ben.deploy({ env: { SKEP_PIPELINE: 'true' } })).output).toMatch(/has an earlier version\.$/m);
+    expect((await ben.deploy({ env: { SKEP_PIPELINE: 'true' } })).output).toMatch(
+      /has an earlier version\. .*skep status demo$/m,
+    );
     expect([(await ben.deploy()).code, timeout(), spec().spec.stacks?.[0]?.registryAuth]).toEqual([0, '30m', true]);
     ben.write(edit(ben, 40));
     const refused = await ben.deploy();
