@@ -103,26 +103,23 @@ async function apply(world: World, { kind, subjects, isPush }: Step, n: number):
   }
 }
 
-/** Follows what `skep status` prints in a new clone of main, until it prints nothing. */
+/** Follows what `skep status` prints in a new clone of main, in the printed order. */
 async function followAdvice(world: World): Promise<void> {
   const clone = world.controller.clone('shop');
-  const first = await clone.differences();
-  if (first.includes('skep deploy demo --name shop --replace')) await clone.release('shop', true);
   const output = await clone.differences();
   if (/\bcp /.test(output)) {
     takeOffer({ output });
     clone.commit();
     clone.git('revert', '--no-edit', 'HEAD');
   }
+  if (output.includes('skep deploy demo --name shop --replace')) await clone.release('shop', true);
   const pushed = output.includes('skep push demo') ? await clone.push() : null;
   // The entry of a repository without a remote may be one that this clone has not pulled.
   if (pushed?.isRefused && output.includes('prints a command that adds the entry')) {
     takeOffer(pushed);
     await clone.push();
   }
-  // A release is refused while another part has a conflict.
-  if ((await clone.differences()).includes('--replace')) await clone.release('shop', true);
-  const context = JSON.stringify({ first, output, pushed });
+  const context = JSON.stringify({ output, pushed });
   expect([differencesOf(world), await clone.differences()], `the advice works: ${context}`).toEqual([[], '']);
 }
 

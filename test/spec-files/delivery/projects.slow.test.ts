@@ -208,7 +208,8 @@ describe('a staging branch', () => {
 
     shop.git('checkout', '-b', 'other');
     shop.commit({ staging: 3 });
-    expect([(await shop.release('staging')).isRefused, await shop.release('staging', true)]).toEqual([true, SILENT]);
+    const other = controller.job('shop', 'other');
+    expect([(await other.release('staging')).isRefused, await other.release('staging', true)]).toEqual([true, SILENT]);
     shop.git('checkout', 'main');
     shop.git('merge', '--squash', 'staging');
     shop.commit();

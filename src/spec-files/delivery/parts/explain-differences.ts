@@ -22,7 +22,9 @@ export function describeDifferences(
   const line = (remedy: Remedy, describe: (names: string, some: readonly CheckoutDifference[]) => string) =>
     of(remedy).length > 0 ? [describe(namesOf(of(remedy)), of(remedy))] : [];
   const [push, pull] = [SKEP.push(cluster), ON_CONTROLLER_HOST.pullCommits()];
-  const restore = `To deploy yours instead, commit that copy, run ${ON_CONTROLLER_HOST.revertCommits(['HEAD'])}, and then ${push}.`;
+  // A conflict stops that release, and the entry stops the push.
+  const release = of('replace').length > 0 ? ' then the release with --replace below,' : '';
+  const restore = `To deploy yours instead, commit that copy, run ${ON_CONTROLLER_HOST.revertCommits(['HEAD'])},${release} and then ${push}.`;
   const copy = takeCommand
     ? `${restore} To copy the controller's version: ${takeCommand}`
     : `To get a command that copies the controller's version, run in a writable clone: ${SKEP.status(cluster)}`;
@@ -30,10 +32,6 @@ export function describeDifferences(
   const undone = of('takeOther').flatMap(({ part, isPushed }) => (isPushed ? part : []));
   const lines = [
     ...line('pull', (names) => `This clone is behind the controller's ${names}. Run: ${pull}`),
-    ...of('replace').map(
-      (one) =>
-        `The controller has another version of ${nameOf(one)}. If this clone is behind, run ${pull}. To replace that entry and its release with this checkout's: ${SKEP.replaceRelease(cluster, stackOf(one.part) ?? '')}`,
-    ),
     ...line(
       'take',
       (names) => `The controller has another version of ${names}. If this clone is behind, run ${pull}. ${copy}`,
@@ -42,6 +40,10 @@ export function describeDifferences(
       const effect = undone.length > 0 ? ` The next push from here would undo that for ${undone.join(', ')}.` : '';
       return `Another repository has changed ${names}.${effect} ${copy}`;
     }),
+    ...of('replace').map(
+      (one) =>
+        `The controller has another version of ${nameOf(one)}. If this clone is behind, run ${pull}. To replace that entry and its release with this checkout's: ${SKEP.replaceRelease(cluster, stackOf(one.part) ?? '')}`,
+    ),
     ...line('unlisted', (names, some) => {
       const stack = some.length === 1 ? stackOf(some[0]?.part ?? '') : null;
       const refusal = some.some(({ blocksPush }) => blocksPush)
