@@ -48,9 +48,11 @@ can_roll_back() {
 
 # Prints manager, worker, none (not in a swarm) or unknown (Docker is stopped, locked or still joining).
 swarm_role() {
-  case $(timeout 15 docker info --format '{{.Swarm.LocalNodeState}} {{.Swarm.ControlAvailable}}' 2>/dev/null) in
-    'active true') echo manager ;;
-    'active false') echo worker ;;
+  # After a restart of its swarm component, a working engine reports the state "error" without a message.
+  recovered='{{if and (eq .Swarm.LocalNodeState "error") .Swarm.NodeID (not .Swarm.Error)}} recovered{{end}}'
+  case $(timeout 15 docker info --format "{{.Swarm.LocalNodeState}} {{.Swarm.ControlAvailable}}$recovered" 2>/dev/null) in
+    'active true' | 'error true recovered') echo manager ;;
+    'active false' | 'error false recovered') echo worker ;;
     'inactive false') echo none ;;
     *) echo unknown ;;
   esac

@@ -56,11 +56,18 @@ export async function readEngineView(
   };
 }
 
+/**
+ * Docker restarts its swarm component after a failure, as when a promoted node first dials a manager that has just left.
+ * It then works, but reports the state `error` without a message until Docker restarts (moby, `nodeRunner.State`).
+ */
+const hasRecovered = ({ LocalNodeState, Error: message, NodeID }: Info['Swarm']): boolean =>
+  LocalNodeState === 'error' && message === '' && NodeID !== '';
+
 export function engineViewOf({ ID, ServerVersion, Swarm }: Info): EngineView {
   return {
     ...(ID && { id: ID }),
     version: ServerVersion,
-    swarm: STATES.find((state) => state === Swarm.LocalNodeState) ?? 'error',
+    swarm: hasRecovered(Swarm) ? 'active' : (STATES.find((state) => state === Swarm.LocalNodeState) ?? 'error'),
     nodeId: Swarm.NodeID === '' ? null : (Swarm.NodeID as NodeId),
     isManager: Swarm.ControlAvailable,
     error: Swarm.Error === '' ? null : oneLine(Swarm.Error),

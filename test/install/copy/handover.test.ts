@@ -26,6 +26,7 @@ async function startExchange() {
   const hosts = spec.spec.hosts && { ...spec.spec.hosts, machines: spec.spec.hosts.machines.slice(1) };
   const edited = { ...spec, spec: { ...spec.spec, ...(hosts && { hosts }) } };
   raft.record = { ...raft.record, revision: raft.record.revision + 1, spec: edited };
+  site.world.copyRecord(old.server, raft.record);
   await site.run(60_000);
   return { ...site, old, successor, push };
 }
