@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { parse, stringify } from 'yaml';
+import { parse } from 'yaml';
 import { REMEDIATION_COMMANDS } from '../../src/model/commands.ts';
-import { importServer, volumeOf } from '../support/databases/servers.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { setCutOff } from '../support/hosts/failures.ts';
 import { type GrowingSite, POLL, startGrowingSite } from '../support/hosts/growing-site.ts';
 import { reportOn } from '../support/hosts/installed.ts';
+import { composeFileOf, endStep, HOST, supplyServer } from '../support/hosts/shop.ts';
 import { startWritingClient } from '../support/hosts/writing-client.ts';
 import { startAcmeLab } from '../support/real-cluster/acme-lab.ts';
 import { CADDY } from '../support/real-cluster/routed-cluster.ts';
@@ -19,21 +19,6 @@ import { runAdvice } from '../support/run-advice.ts';
  * repository, a restic server and Pebble. Each test continues the one before, and the last three reinstall a manager or cut it off.
  */
 
-const HOST = 'shop.test';
-const WEB_IMAGE = '127.0.0.1:1/web:1';
-/** Stores an upload and then its row, or lists the rows that have their upload. */
-const APP = `#!/bin/sh
-printf 'Content-Type: text/plain\\r\\n\\r\\n'
-sql() { /usr/lib/postgresql/17/bin/psql -qAt -h db -U postgres -c "create table if not exists rows (id int); $1" 2>/dev/null; }
-case $QUERY_STRING in
-  version) echo "$VERSION" ;;
-  rows) for id in $(sql 'select id from rows'); do [ ! -e "/uploads/$id" ] || echo "$id"; done ;;
-  *) echo >"/uploads/$QUERY_STRING" && sql "insert into rows values ($QUERY_STRING)" && echo stored ;;
-esac
-`;
-const SERVE =
-  'mkdir -p /site/cgi-bin; printenv APP >/site/cgi-bin/app; chmod +x /site/cgi-bin/app; echo shop >/site/index.html; trap exit TERM; busybox httpd -f -p 8080 -h /site & wait';
-
 let site: GrowingSite;
 let lab: Awaited<ReturnType<typeof startAcmeLab>>;
 let client: ReturnType<typeof startWritingClient>;
@@ -42,72 +27,15 @@ let records: string[] = [];
 let backedUp: readonly string[] = [];
 const lost = new Set<string>();
 
-function writeProject(version: string): void {
-  // The kernel of the tests has no IPVS.
-  const deploy = { endpoint_mode: 'dnsrr' };
-  const web = {
-    image: WEB_IMAGE,
-    command: ['sh', '-c', SERVE],
-    environment: {
-      APP: APP.split('$').join('$$'),
-      VERSION: version,
-      PGPASSWORD: '$DB_PASSWORD',
-      PGCONNECT_TIMEOUT: '5',
-    },
-    volumes: ['uploads:/uploads'],
-    deploy: { ...deploy, labels: { 'skep.backup': 'files' } },
-  };
-  const db = {
-    image: 'postgres:17',
-    environment: { POSTGRES_PASSWORD: '$DB_PASSWORD' },
-    volumes: [`db:${volumeOf('postgres-17')}`],
-    deploy,
-  };
-  site.write('compose.yaml', stringify({ name: 'shop', services: { web, db }, volumes: { uploads: null, db: null } }));
-}
-
-/** Gives a server what it would download, as soon as it has Docker. */
-async function supply(server: string): Promise<void> {
-  await site.engine.docker('cp', lab.controllerEnv.NODE_EXTRA_CA_CERTS, `${server}:/pebble.crt`);
-  await site.on(server, 'mkdir -p /etc/ssl/certs && cat /pebble.crt >>/etc/ssl/certs/ca-certificates.crt');
-  const importProxy = () => site.on(server, 'docker version').then(() => site.importImage(server, lab.proxyTar, CADDY));
-  await eventually(`${server} has Docker`, 600_000, () => importProxy().then(() => true));
-  await site.supplyImages(server);
-  // The application needs only psql and busybox, so both images have the same files.
-  async function importImage(tar: string, image: string, changes: readonly string[]): Promise<void> {
-    await site.importImage(server, tar, WEB_IMAGE);
-    const container = await site.hosts.docker(server, 'create', WEB_IMAGE, 'postgres');
-    await site.hosts.docker(server, 'commit', ...changes.flatMap((change) => ['--change', change]), container, image);
-    await site.hosts.docker(server, 'rm', container);
-  }
-  await importServer({ importImage }, 'postgres-17');
-}
+const writeProject = (version: string): void => site.write('compose.yaml', composeFileOf({ version }));
+const supply = (server: string) => supplyServer(site, lab, server);
+const rowsLostIn = async (step: string) => (await endStep(client, step, lost)).missing;
 
 const tasks = (via: string) => site.on(via, 'docker service ps -qf desired-state=running shop_db shop_web');
 
 function setRecords(servers: readonly string[]): Promise<void> {
   records = servers.map(site.hosts.addressOf);
   return lab.addRecord(HOST, records);
-}
-
-/** Waits for further writes, prints the outage since the previous step, and returns the newly missing rows. */
-async function rowsLostIn(step: string) {
-  const count = client.acknowledged.length;
-  await expect.poll(() => client.acknowledged.length, POLL).toBeGreaterThan(count + 5);
-  const expected = client.acknowledged.filter((row) => !lost.has(row));
-  const listing = await eventually(
-    'the site lists its rows',
-    60_000,
-    async () => (await client.request('/cgi-bin/app?rows')) || null,
-  );
-  const stored = new Set(listing.split('\n'));
-  const missing = expected.filter((row) => !stored.has(row));
-  for (const row of missing) lost.add(row);
-  const { requests, failed, longestGapMs } = client.endPeriod();
-  console.log(
-    `${step}: ${failed} of ${requests} requests failed, longest gap ${Math.round(longestGapMs / 1_000)} s, ${missing.length} acknowledged writes lost`,
-  );
-  return missing;
 }
 
 beforeAll(async () => {

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { chmodSync, chownSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify, stripVTControlCharacters } from 'node:util';
+import type { Builder } from '../engine/builder.ts';
 import type { ManagersSite } from './managers.ts';
 
 const run = promisify(execFile);
@@ -26,6 +27,8 @@ export interface Terminal {
   type(line: string, typist?: Typist): Promise<string>;
   /** Writes a file of the project as the terminal's user. */
   write(file: string, text: string): void;
+  /** Makes this the user's Docker. */
+  useBuilder(builder: Builder): Promise<void>;
 }
 
 /** The terminal of a user who is not root, has a release of skep on the PATH, and has never logged in to the servers. */
@@ -78,6 +81,12 @@ export async function openTerminal({ laptop, hosts, archive }: ManagersSite): Pr
       const { code, text } = await attempt(line, typist);
       if (code !== 0) throw new Error(`${line} exited with ${code}:\n${text}`);
       return text;
+    },
+    async useBuilder({ env: { DOCKER_CONFIG: config = '' } }) {
+      // The plugin's cache is in the home directory of root.
+      await run('cp', ['-rL', config, at('.docker')]);
+      copyFileSync(join(dirname(config), 'bin/docker'), at('bin/docker'));
+      await run('chown', ['-R', `${NOBODY.uid}:${NOBODY.gid}`, at('.docker'), dirname(config)]);
     },
     write(file, text) {
       writeFileSync(join(laptop, file), text);
