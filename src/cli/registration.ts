@@ -39,6 +39,8 @@ export interface Registration {
     readonly option?: string;
     /** What happens if several stacks of the project have the service. Only a command that changes nothing may choose. */
     readonly ifAmbiguous: 'refuse' | 'useProjectName';
+    /** In a project's directory, another project's service needs its full name. */
+    readonly staysInProject?: true;
     /** The command also takes a removed service that has backups, whose name therefore has priority. */
     readonly acceptsRemoved?: true;
   };

@@ -207,3 +207,68 @@ describe('a name', () => {
     }
   });
 });
+
+describe("the short name of another project's service", () => {
+  const DATABASE =
+    'services: {db: {image: "postgres:17", networks: [shared]}, worker: {image: "w:1", networks: [shared]}}\n';
+  const NETWORK = 'networks: {shared: {external: true}}\n';
+
+  /** In the project `shop`. Only the stack `blog` has the services `db` and `worker`. */
+  async function besideBlog({ shop = COMPOSE, blog = DATABASE + NETWORK } = {}) {
+    const laptop = await aLaptop('blog', 'shop');
+    const more = ['db', 'worker'].map((key) => ({ name: `blog_${key}`, stack: 'blog', running: 1, declared: 1 }));
+    laptop.managers.status = aStatus('prod', { services: [...laptop.services, ...more] });
+    await put(laptop.dir, 'clusters/stacks/blog/compose.yaml', blog);
+    await put(laptop.dir, 'clusters/stacks/shop/compose.yaml', shop);
+    return laptop;
+  }
+  const used = (name: string) => ({ stderr: expect.stringContaining(`Using ${name} `) });
+
+  it.each(['restart db', 'restore db', 'move db w1', 'set-image db db:2', 'retry --job db', 'exec db -- ls'])(
+    'is refused in skep %s, which accepts the full name that it prints',
+    async (line) => {
+      const { type } = await besideBlog();
+      expect(await type(withCluster(line))).toMatchObject(refusal('use its full name: blog_db'));
+      expect((await type(withCluster(line).replace(' db', ' blog_db'))).effect).toMatch(
+        /blog_db( w1)? <|blog_db runs|blog_db: /,
+      );
+    },
+  );
+
+  it.each(['logs db', 'ps db', 'backup db', 'forward db 5432'])('still works in skep %s', async (line) => {
+    expect(await (await besideBlog()).type(line)).toMatchObject(used('blog_db'));
+  });
+
+  it('works in a directory whose project is unknown', async () => {
+    const { recordOrigin, dir, type } = await besideBlog();
+    await recordOrigin('shop', originOf('/elsewhere', dir, null));
+    expect(await type('restart db')).toMatchObject(used('blog_db'));
+  });
+
+  it('works for a stack under after', async () => {
+    const { dir, type } = await besideBlog();
+    const spec = await readFile(join(dir, 'clusters/prod.yaml'), 'utf8');
+    await put(dir, 'clusters/prod.yaml', spec.replace('{name: shop,', '{name: shop, after: [blog],'));
+    expect(await type('restart worker')).toMatchObject(used('blog_worker'));
+  });
+
+  it("works for a database that is itself on one of the project's networks", async () => {
+    const shop = `services: {web: {image: "web:1", networks: [shared]}}\n${NETWORK}`;
+    const { type } = await besideBlog({ shop });
+    expect(await type('restart worker')).toMatchObject(refusal('blog_worker'));
+    expect(await type('restart db')).toMatchObject(used('blog_db'));
+    const blog = DATABASE.replace(', networks: [shared]', '') + NETWORK;
+    expect(await (await besideBlog({ shop, blog })).type('restart db')).toMatchObject(refusal('blog_db'));
+  });
+
+  it("is refused by the controller's releases, although this clone lacks the other entry", async () => {
+    const { harness, sim } = await aReleasedProject();
+    const { dir, context, stderr } = harness;
+    const { status, ...file } = sim.status();
+    const services = [...(status.services ?? []), { name: 'other_mail', stack: 'other', running: 1, declared: 1 }];
+    await put(dir, 'status/demo.json', { ...file, status: { ...status, services } });
+    const paths = ['--specs=../clusters', '--status=../status', '--state=../.skep'];
+    expect(await runCli(['restart', 'mail', ...paths], { ...context, cwd: join(dir, 'My.Shop') })).toBe(2);
+    expect(stderr.text()).toContain('use its full name: other_mail');
+  });
+});

@@ -18,7 +18,7 @@ export const addExec: AddCommand = ({ register, context, action }) => {
     usesEngines: true,
     ownArguments: 2,
     mayOmitCluster: (_, dashesAt) => dashesAt !== 2,
-    service: { ifAmbiguous: 'refuse' },
+    service: { ifAmbiguous: 'refuse', staysInProject: true },
   })
     .description(
       "Run a command in a task on any node, like docker exec, e.g. skep exec db -- psql. Exits with the command's exit code, or non-zero if the connection is lost.",

@@ -16,7 +16,7 @@ interface Flags extends PathFlags {
 const DEFAULT_MAX_DOWNTIME_MS = 5 * 60_000;
 
 export const addMove: AddCommand = ({ register, context, action }) => {
-  const command = register('move', { runs: 'onLeader', service: { ifAmbiguous: 'refuse' } })
+  const command = register('move', { runs: 'onLeader', service: { ifAmbiguous: 'refuse', staysInProject: true } })
     .description(
       'Move a service and its volumes to another node, and wait until it runs there. The data is copied through the repository in spec.backups; the service is stopped only for the final incremental copy.',
     )

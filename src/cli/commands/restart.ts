@@ -7,7 +7,7 @@ export const addRestart: AddCommand = ({ register, context, action }) => {
   const command = register('restart', {
     runs: 'onLeader',
     mayOmitCluster: (args) => args.length <= 1,
-    service: { ifAmbiguous: 'refuse' },
+    service: { ifAmbiguous: 'refuse', staysInProject: true },
   })
     .description(
       "Restart a service's tasks under its update policy, and wait until the new tasks run. A service with local data stays on its node, and stops first unless that data is plain files. Jobs are refused.",

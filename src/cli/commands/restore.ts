@@ -8,7 +8,7 @@ import type { RestoreFlags } from '../restore/flags.ts';
 const BACKUP_OPTIONS = ['at', 'fromCluster', 'fromService', 'dropDatabases', 'ignoreErrors', 'lostNode', 'exclude'];
 
 export const addRestore: AddCommand = ({ register, context, action }) => {
-  const command = register('restore', { runs: 'onLeader', service: { ifAmbiguous: 'refuse' } })
+  const command = register('restore', { runs: 'onLeader', service: { ifAmbiguous: 'refuse', staysInProject: true } })
     .description(
       "Restore a service's databases or files from a backup, and wait for the result. The service restarts, and the replaced data is kept. Without a service: restore all services that are waiting for a restore.",
     )

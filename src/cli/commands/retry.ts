@@ -14,7 +14,7 @@ export const addRetry: AddCommand = ({ register, context, action }) => {
     runs: 'onLeader',
     // The other subjects can replace machines.
     mayOmitCluster: (args, _, given) => args.length === 0 && ['stack', 'job'].some((name) => given.includes(name)),
-    service: { option: 'job', ifAmbiguous: 'refuse' },
+    service: { option: 'job', ifAmbiguous: 'refuse', staysInProject: true },
   })
     .description('Retry what has failed. Each option selects one subject; without one, all of them apply.')
     .argument('[name]', 'the cluster; with --stack or --job, by default the only one that the specs declare');

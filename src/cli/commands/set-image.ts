@@ -14,7 +14,7 @@ export const addSetImage: AddCommand = ({ register, context, action }) => {
     runs: 'here',
     editsFiles: true,
     mayOmitCluster: (args) => args.length === 2,
-    service: { ifAmbiguous: 'refuse' },
+    service: { ifAmbiguous: 'refuse', staysInProject: true },
   })
     .description(
       "Set a service's image in its compose file, or in the env file if the image uses a variable. Preserves comments and layout, and does not commit.",

@@ -11,8 +11,11 @@ import { isSameProject, originOf } from '../../operations/deploy/project-origin.
 import { printable } from '../../report/printable.ts';
 import { realPathOf } from '../../spec-files/ask-git.ts';
 import { findFiles } from '../../spec-files/default-files.ts';
+import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
+import { entryIn } from '../../spec-files/delivery/releases.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { remoteOf } from '../../spec-files/git-remote.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { withReleaseStore } from '../install/open-release-store.ts';
@@ -35,39 +38,59 @@ export async function projectAmong(
   const read = diskEntries(source);
   const files = findFiles(source, {}, read);
   const name = files.compose.length > 0 ? projectNameOf(files, read) : '';
-  const own = await stacksFrom(source, stacks, cluster, paths, context).catch((error: unknown) => {
-    context.signal.throwIfAborted();
-    printStderr(context, printable(`Cannot determine the stacks of this project: ${describeError(error)}`));
-    return [];
-  });
+  const { own = [] } = (await readProjectStacks(stacks, stacks, cluster, paths, context)) ?? {};
   return { name, stacks: own.length > 0 ? own : stacks };
 }
 
-/** The stacks whose files are in `source`, or were copied or released from that project. */
-async function stacksFrom(
-  source: string,
+export interface ProjectStacks {
+  /** The stacks whose files are in the working directory, or were copied or released from that project. */
+  readonly own: readonly string[];
+  readonly located: LocatedSpec;
+  /** Null if the local spec describes all the stacks. */
+  readonly controller: ControllerFiles | null;
+}
+
+/**
+ * Finds the project's stacks among `stacks`. Warns and returns null if that fails.
+ * @param required the stacks whose origin must be readable. Any other one then counts as another project's.
+ */
+export async function readProjectStacks(
   stacks: readonly string[],
+  required: readonly string[],
   cluster: string,
   paths: Paths,
   context: CliContext,
-): Promise<readonly string[]> {
-  const located = await findClusterSpec(cluster, paths);
-  const origin = originOf(source, paths.specs, await remoteOf(source, context));
-  const entries = stacks.map((stack) => located.document.spec?.spec.stacks?.find(({ name }) => name === stack));
-  // A colleague may have released a stack whose entry this clone lacks.
-  const controller = entries.some((entry) => !entry || isReleased(entry))
-    ? await withReleaseStore(located, paths, context, (store) => store.read())
-    : null;
+): Promise<ProjectStacks | null> {
+  try {
+    const source = realPathOf(context.cwd);
+    const located = await findClusterSpec(cluster, paths);
+    const origin = originOf(source, paths.specs, await remoteOf(source, context));
+    const entries = stacks.map((stack) => entryIn(located, stack));
+    // A colleague may have released a stack whose entry this clone lacks.
+    const controller = entries.some((entry) => !entry || isReleased(entry))
+      ? await withReleaseStore(located, paths, context, (store) => store.read())
+      : null;
 
-  async function isOwn(stack: string, entry: StackDeclaration | undefined): Promise<boolean | undefined> {
-    const released = controller?.releaseOf(stack)?.origin;
-    if (released?.directory) return isSameProject(origin, released);
-    if (!entry) return false;
-    const [file = ''] = listedFilesOf(located, entry).compose;
-    if (realPathOf(dirname(file)) === source) return true;
-    const copy = copyDirectoriesOf(stack, located).find((directory) => isWithin(directory, file));
-    return copy !== undefined && isSameProject(origin, (await readManifest(copy)).origin);
+    async function isOwn(stack: string, entry: StackDeclaration | undefined): Promise<boolean | undefined> {
+      const released = controller?.releaseOf(stack)?.origin;
+      if (released?.directory) return isSameProject(origin, released);
+      if (!entry) return false;
+      const [file = ''] = listedFilesOf(located, entry).compose;
+      if (realPathOf(dirname(file)) === source) return true;
+      const copy = copyDirectoriesOf(stack, located).find((directory) => isWithin(directory, file));
+      return copy !== undefined && isSameProject(origin, (await readManifest(copy)).origin);
+    }
+    const verdicts = await Promise.all(
+      stacks.map((stack, index) =>
+        isOwn(stack, entries[index]).catch((error: unknown) =>
+          required.includes(stack) ? Promise.reject(error) : false,
+        ),
+      ),
+    );
+    return { own: stacks.filter((_, index) => verdicts[index]), located, controller };
+  } catch (error) {
+    context.signal.throwIfAborted();
+    printStderr(context, printable(`Cannot determine the stacks of this project: ${describeError(error)}`));
+    return null;
   }
-  const verdicts = await Promise.all(stacks.map((stack, index) => isOwn(stack, entries[index])));
-  return stacks.filter((_, index) => verdicts[index]);
 }

@@ -21,7 +21,7 @@ export interface NameSources {
  * user's computer, which has the project, because an older leader accepts only the swarm's names. A service that has
  * exactly the given name has priority, and the command itself reports an unknown name.
  * @returns the command line with the same replacement
- * @throws if the name is ambiguous
+ * @throws if the name is ambiguous, or leads a command with `staysInProject` to another project
  */
 export async function resolveService(
   command: Command,
@@ -69,7 +69,19 @@ async function stackOf(
   if (stacks.length === 0) return undefined;
   if (service?.acceptsRemoved && (await backupsOf(cluster, paths)).some((backup) => backup.service === given))
     return undefined;
-  if (stacks.length === 1) return stacks[0];
+  const [only, ...others] = stacks;
+  if (only !== undefined && others.length === 0) {
+    const all = [...new Set([...services, ...servicesIn(status)].flatMap(({ stack }) => stack ?? []))];
+    if (service?.staysInProject && all.length > 1)
+      await (await import('./stay-in-project.ts')).assertInProject(
+        { stack: only, given },
+        all,
+        cluster,
+        paths,
+        context,
+      );
+    return only;
+  }
 
   const { projectAmong } = await import('./project-stacks.ts');
   const project = await projectAmong(stacks, cluster, paths, context);
