@@ -1,9 +1,11 @@
 import { badInput } from '../../base/exit.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import type { AddCommand } from '../command.ts';
+import type { StatusMirror } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { OPTIONAL_CLUSTER } from '../registration.ts';
 import { dockerFlags } from '../tasks/docker-flags.ts';
+import { parseLogTime } from '../tasks/log-time.ts';
 
 interface Flags extends PathFlags {
   readonly node?: string;
@@ -13,6 +15,8 @@ interface Flags extends PathFlags {
   readonly until?: string;
   readonly tail?: string;
   readonly timestamps?: true;
+  /** No flag: `routeCommand` sets it. */
+  readonly mirror?: StatusMirror;
 }
 
 export const addLogs: AddCommand = ({ register, context, action }) => {
@@ -30,11 +34,15 @@ export const addLogs: AddCommand = ({ register, context, action }) => {
     .option('--node <name>', 'only tasks on this node')
     .option('-p, --previous', 'show the last task of each replica that exited, even if a new one is running')
     .option('--details', 'show extra details that the logging driver keeps')
-    .option('-f, --follow', 'keep printing new output until the tasks exit')
-    .option('--since <time>', 'only lines after this timestamp or relative time, e.g. 2026-12-21T13:23:37Z or 42m')
+    .option('-f, --follow', 'keep printing new output, also of the tasks that replace these')
+    .option(
+      '--since <time>',
+      'only lines after this timestamp or relative time, e.g. 2026-12-21T13:23:37Z, 42m or 2d',
+      parseLogTime,
+    )
     .option('-n, --tail <lines>', 'only the last lines of each replica')
     .option('-t, --timestamps', 'show timestamps')
-    .option('--until <time>', 'only lines before this timestamp or relative time');
+    .option('--until <time>', 'only lines before this timestamp or relative time', parseLogTime);
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, task: string, flags: Flags) => {
       const [{ expectStatus, openNodes, openProvider }, { showLogs }] = await Promise.all([
@@ -43,8 +51,12 @@ export const addLogs: AddCommand = ({ register, context, action }) => {
       ]);
       const { node, since, until, tail, previous = false, follow = false } = flags;
       const options = dockerFlags(command, ['--node', '--previous', '--specs', '--status', '--state']);
-      const request = { task, node, previous, follow, since, until, tail, options };
       const paths = pathsOf(flags, context);
+      async function readStatus() {
+        await flags.mirror?.refresh();
+        return expectStatus(name, paths).catch(() => null);
+      }
+      const request = { task, node, previous, follow, since, until, tail, options, readStatus };
       if (!isSimulated((await expectStatus(name, paths)).status.provider)) {
         const nodes = await openNodes(name, paths, context);
         return showLogs(request, nodes, context).finally(() => nodes.provider.close());

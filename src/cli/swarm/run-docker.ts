@@ -63,7 +63,7 @@ export async function runDocker(
   }
 }
 
-function interruptionError(reason: unknown): CliError {
+export function interruptionError(reason: unknown): CliError {
   const { message, exitCode } = reason instanceof Interrupted ? reason : new Interrupted('SIGINT');
   return new CliError(`${message}. The output may be incomplete.`, exitCode);
 }

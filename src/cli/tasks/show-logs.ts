@@ -7,6 +7,7 @@ import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { runDockerOnNode } from './docker-on-node.ts';
+import { type Following, followNewTasks } from './follow-new-tasks.ts';
 import { createLogTail } from './log-tail.ts';
 import { describeLogGap, describeMissingLogs } from './missing-logs.ts';
 
@@ -17,6 +18,7 @@ export interface LogsRequest extends Omit<LogsSelector, 'withHistory'> {
   readonly tail?: string | undefined;
   /** The options of `docker logs`, including the four above. */
   readonly options: readonly string[];
+  readStatus: Following['readStatus'];
 }
 
 /**
@@ -26,7 +28,8 @@ export interface LogsRequest extends Omit<LogsSelector, 'withHistory'> {
 export async function showLogs(request: LogsRequest, connection: OpenCluster, context: CliContext): Promise<number> {
   const { follow, since, until, tail = '', options } = request;
   const withHistory = !request.previous && (since ?? until) !== undefined;
-  const { replicas, unreachable, unsearched } = await findLogs({ ...request, withHistory }, connection, context);
+  const found = await findLogs({ ...request, withHistory }, connection, context);
+  const { replicas, unreachable, unsearched } = found;
   for (const problem of [...unreachable, ...unsearched])
     printStderr(context, printable(`The logs of ${request.task} may be incomplete: ${describeProblem(problem)}`));
   const isSearchComplete = withHistory && request.node === undefined && unreachable.length + unsearched.length === 0;
@@ -78,7 +81,21 @@ export async function showLogs(request: LogsRequest, connection: OpenCluster, co
     return follow ? [...codes, await read(task, options)] : codes;
   }
 
-  const codes = follow ? await awaitAll(replicas.map(showReplica)) : await runSequentially(replicas, showReplica);
+  async function followAll(): Promise<readonly (number | readonly number[])[]> {
+    const clients = replicas.map(showReplica);
+    const isOneTask = request.previous || request.task.split('.').length > 2;
+    if (isJob || isOneTask || until !== undefined) return awaitAll(clients);
+    const following: Following = {
+      selector: { task: request.task, node: request.node },
+      known: found.containers,
+      clients,
+      follow: (task) => read(task, optionsWithout('--tail')),
+      readStatus: request.readStatus,
+    };
+    return followNewTasks(following, connection, context);
+  }
+
+  const codes = follow ? await followAll() : await runSequentially(replicas, showReplica);
   return codes.flat().find((code) => code !== EXIT.success) ?? (unreachable.length > 0 ? EXIT.failure : EXIT.success);
 }
 

@@ -31,6 +31,8 @@ export interface FoundLogs {
   readonly unreachable: readonly Problem[];
   /** With `withHistory`, the other nodes that could not be queried. They may have earlier containers. */
   readonly unsearched: readonly Problem[];
+  /** Every matching container that has started, including those that `replicas` omits. */
+  readonly containers: readonly TaskContainer[];
 }
 
 /** Finds the running task of each replica, or else its last task that exited. */
@@ -73,6 +75,7 @@ export async function findLogs(
   // A node lists its newest container first, which decides between those of one second.
   const history = selector.withHistory ? containers.toReversed().toSorted((a, b) => a.created - b.created) : [];
   return {
+    containers,
     replicas: tasks.map((task) => ({
       task,
       earlier: history.filter((other) => other !== task && slotOf(other) === slotOf(task)),

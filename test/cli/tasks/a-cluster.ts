@@ -3,7 +3,9 @@ import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { systemClock } from '../../../src/base/clock.ts';
 import { fail, ok } from '../../../src/base/result.ts';
+import { SEARCH_INTERVAL_MS } from '../../../src/cli/tasks/follow-new-tasks.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import { createCliHarness } from '../support/cli-context.ts';
 import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
@@ -97,6 +99,10 @@ export async function aCluster(
       close: async () => {},
     }) as Partial<Provider> as Provider;
   Object.assign(harness.context, { provider, env: { PATH: `${bin}:${process.env.PATH}`, NOTES: harness.dir } });
+  const { clock } = harness.context;
+  const sleep: typeof clock.sleep = (ms, signal) =>
+    ms === SEARCH_INTERVAL_MS ? systemClock.sleep(10, signal) : clock.sleep(ms, signal);
+  Object.assign(harness.context, { clock: { ...clock, sleep } });
   const clientRuns = (script: string) => writeFile(join(harness.dir, 'script'), script);
   return { ...harness, reached, clientRuns, calls: () => readFile(join(harness.dir, 'calls'), 'utf8') };
 }

@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { formatUtcTime } from '../../../src/model/iso-time.ts';
 import { NOW } from '../support/cli-context.ts';
+import { aNode, aStatus, put, putStatus } from '../support/status-builder.ts';
 import { aCluster } from './a-cluster.ts';
 
 /** Prints two lines, the last without a newline, and a warning. `$task` is the last argument. */
@@ -91,6 +92,66 @@ describe('skep logs', () => {
   });
 });
 
+describe('skep logs --follow', () => {
+  /** Follows a container until its file exists. */
+  const FOLLOW = 'for task; do :; done; until [ -e "$NOTES/$task" ]; do sleep 0.02; done; exit 0';
+  const waitFor = (check: () => unknown) => vi.waitFor(check, 20_000);
+
+  async function following() {
+    const w1: { name: string; state?: 'exited'; created: number }[] = [
+      exited('shop_web.1.older', 1),
+      { name: 'shop_web.1.a', created: 2 },
+    ];
+    const w2: typeof w1 = [];
+    const harness = await aCluster({ w1, w2 }, ['w1']);
+    await harness.clientRuns(FOLLOW);
+    const code = harness.run('logs', 'demo', 'shop_web', '--follow', '--tail', '5');
+    const isFollowed = (name: string) => waitFor(async () => expect(await harness.calls()).toContain(name));
+    await isFollowed('shop_web.1.a');
+    async function stop(name: string): Promise<void> {
+      for (const task of [...w1, ...w2]) if (task.name === name) task.state = 'exited';
+      await put(harness.dir, name, '');
+    }
+    return { ...harness, interrupt: () => harness.stop.abort(), w2, code, isFollowed, stop };
+  }
+
+  it('adds the tasks of releases on any node, from their first lines, until the service is removed', async () => {
+    const { w2, code, isFollowed, stop, calls, stderr, dir } = await following();
+    w2.push({ name: 'shop_web.1.b', created: 3 });
+    await isFollowed('shop_web.1.b');
+    for (const name of ['shop_web.1.a', 'shop_web.1.b']) await stop(name);
+    await waitFor(() => expect(stderr.text()).toContain('Waiting for a new one'));
+    w2.push({ name: 'shop_web.1.c', created: 4 });
+    await isFollowed('shop_web.1.c');
+    await stop('shop_web.1.c');
+    await putStatus(dir, aStatus('demo', { nodes: [aNode('w1'), aNode('w2')], services: [] }));
+    expect([await code, await calls()]).toEqual([
+      0,
+      'logs --follow --tail=5 shop_web.1.a\nlogs --follow shop_web.1.b\nlogs --follow shop_web.1.c\n',
+    ]);
+    expect(stderr.text()).toContain('shop_web was removed.');
+  });
+
+  it('exits with 130 if it is interrupted between two tasks', async () => {
+    const { code, stop, stderr, interrupt } = await following();
+    await stop('shop_web.1.a');
+    await waitFor(() => expect(stderr.text()).toContain('Waiting for a new one'));
+    interrupt();
+    expect(await code).toBe(130);
+  });
+
+  it.each([
+    ['job', { job: true, declared: 1 }],
+    ['script', { declared: 0 }],
+  ] as const)('ends for a finished %s', async (_, fields) => {
+    const harness = await aCluster({ w1: [exited('shop_web.1.a', 1)] });
+    const services = [{ name: 'shop_web', running: 0, ...fields }];
+    await putStatus(harness.dir, aStatus('demo', { nodes: [aNode('w1')], services }));
+    await harness.clientRuns('exit 0');
+    expect(await harness.run('logs', 'demo', 'shop_web', '--follow')).toBe(0);
+  });
+});
+
 describe('skep logs with a time range', () => {
   const HOUR = 3_600;
   /** The container with the ID 2 has the lines 21 and 23 on stdout, and 22 on stderr. */
@@ -110,6 +171,13 @@ for i in 1 2 3; do case "$*" in *--timestamps*) time="2027-01-01T00:00:$n$i.0000
       stderr: harness.stderr.text(),
     };
   }
+
+  it('takes days, and refuses a word before it reads any container', async () => {
+    expect((await logs('--since 2d --until 1d12h')).calls[0]).toBe('logs --since=48h --until=24h12h shop_web.1.1');
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.a' }] });
+    expect(await harness.run('logs', 'demo', 'shop_web', '--since', 'yesterday')).toBe(2);
+    expect([harness.reached, harness.stderr.text()]).toEqual([[], expect.stringContaining('such as 42m, 3h or 2d')]);
+  });
 
   it('reads the containers of all nodes in order, and follows only the last', async () => {
     const { calls } = await logs('--since 2h --follow', [], 'exit 0');
