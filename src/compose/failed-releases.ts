@@ -111,14 +111,14 @@ function risksOf({ key, file, stack, previous }: Release, started: readonly stri
 
 const isOneShotIn = ({ services }: StackFile, key: string): boolean => isOneShot(services[key]?.deploy ?? {});
 
-const restartConditionIn = ({ services }: StackFile, key: string): string =>
+export const restartConditionIn = ({ services }: StackFile, key: string): string =>
   ((services[key]?.deploy ?? {}) as { restart_policy?: { condition?: string } }).restart_policy?.condition ?? 'any';
 
 /** Whether the service publishes a port, or is a route's target. */
 export const isExposedIn = ({ services }: StackFile, key: string, { routes = [] }: Entry): boolean =>
   (services[key]?.ports ?? []).length > 0 || routes.some(({ service }) => service === key);
 
-const mayBeScriptIn = (file: StackFile, key: string, stack: Entry): boolean =>
+export const mayBeScriptIn = (file: StackFile, key: string, stack: Entry): boolean =>
   mayBeScript(serviceFactsOf(stack.name, key, file), restartConditionIn(file, key), isExposedIn(file, key, stack));
 
 /** Whether the service runs to completion: it is a one-shot job, has finished before, or is never restarted. */

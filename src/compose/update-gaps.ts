@@ -70,7 +70,13 @@ export function describeReleases(
   if ((stack.edition ?? 1) < 2) return [];
   return Object.entries(file.services).flatMap(([key, service]) => {
     const isExposed = isExposedIn(file, key, stack);
-    if (isJob(service) || live?.finished.includes(key) || (!isExposed && isDeclaredDatabase(service, file))) return [];
+    if (
+      onlySleeps(service) ||
+      isJob(service) ||
+      live?.finished.includes(key) ||
+      (!isExposed && isDeclaredDatabase(service, file))
+    )
+      return [];
     const { early, late } = failedReleaseOf(key, file, stack, previous, live);
     const kept =
       early.outcome === 'Keep' && !live?.down.includes(key)
@@ -95,6 +101,21 @@ export function describeReleases(
   });
 }
 
+/** A service that exists for `skep exec` serves nothing, so its releases cannot fail in a way that matters. */
+const onlySleeps = (service: ComposeService): boolean =>
+  [Reflect.get(service, 'entrypoint') ?? [], Reflect.get(service, 'command') ?? []].flat().join(' ') ===
+  'sleep infinity';
+
+/** Matches a command that names a URL, a port or a socket. */
+const CALLS_LISTENER = /:\/\/|localhost|127\.0\.0\.1|\/dev\/tcp\/|\.sock|port\b|[\s:(,]\d{2,5}\b/i;
+const ALWAYS_PASSES = /\|\|\s*(true|exit 0)\s*$/;
+
+/** Whether the service's health check may pass before it listens. False if its command is unknown. */
+function mayPassEarly(key: string, { services }: StackFile, { imageChecks }: StackDeclaration): boolean {
+  const command = [services[key]?.healthcheck?.test ?? imageChecks?.[key]?.test ?? []].flat().join(' ');
+  return command !== '' && (!CALLS_LISTENER.test(command) || ALWAYS_PASSES.test(command));
+}
+
 /** A new name makes a new network, which tasks on the old one cannot reach. */
 function hasRenamedNetwork(stack: string, key: string, previous: StackFile, file: StackFile): boolean {
   const networksIn = ({ services }: StackFile) =>
@@ -114,6 +135,8 @@ function describeGap(key: string, file: StackFile, stack: StackDeclaration): str
   const clients = Object.entries(file.services).flatMap(([name, other]) =>
     isDnsrr && !isRouted && dependenciesOf(other).includes(key) && !isJob(other) ? name : [],
   );
+  if (clients.length === 0 && mayPassEarly(key, file, stack))
+    return 'its new task starts first, but requests may fail if its health check passes before it listens: let that check call a URL, port or socket';
   return clients.length === 0
     ? 'no downtime, because its new task starts first'
     : `no downtime only if ${clients.join(', ')} resolves its name again, because dnsrr changes its address: nginx needs a resolver for that, see docs/guides/nginx.md`;

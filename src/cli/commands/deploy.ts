@@ -70,7 +70,11 @@ export const addDeploy: AddCommand = ({ register, context, action }) => {
       "with released: true, replace production's version of this file, or set this variable from the shell or a prompt; FILE:VARIABLE chooses its env file; may be repeated",
       collect,
     )
-    .option('--profile <profile>', 'enable a profile; may be repeated', collect)
+    .option(
+      '--profile <profile>',
+      "enable a profile, now and in later runs, in place of COMPOSE_PROFILES; '' undoes that; may be repeated",
+      collect,
+    )
     .option('--data <path>', 'a relative bind that holds data, and becomes a volume; may be repeated', collect)
     .option('--build', 'also build the services that have both build and image, now and in later runs')
     .option('--no-build', 'build nothing, and keep the images of the last run')

@@ -16,6 +16,7 @@ import type { PlannedServiceChange } from '../../operations/deploy/service-chang
 import { CURRENT_EDITION } from '../../operations/deploy/stack-entry.ts';
 import { nameList, plural } from '../../report/words.ts';
 import { describeGaps } from './describe-gaps.ts';
+import { describeProfiles } from './describe-profiles.ts';
 import { describeRelease, imageLabelsIn } from './describe-release.ts';
 import { describeRouteChanges } from './describe-routes.ts';
 import { describeStops } from './describe-stops.ts';
@@ -56,6 +57,7 @@ export function describePlan(
     ),
     ...section('Storage:', [...describeStorage(plan), ...(project.existing ? [] : describeDataLocation(plan))]),
     ...section('Stops:', describeStops(plan)),
+    ...section('Profiles:', describeProfiles(plan, preview)),
     ...section('Ports:', describePorts(plan)),
     ...section('Routes:', describeRouteChanges(plan)),
     ...section('Ports of the routes:', isAboutPorts ? describeRouteExposure(plan.stack.routes, plan.spec) : []),
@@ -99,7 +101,8 @@ function describeEntry({ entry, release, project: { existing } }: DeployPlan): r
   // No directory has these paths of a release, so `describeFiles` names the project's files instead.
   const omitted = release && !existing ? ['compose', 'env'] : [];
   const changed = Object.entries(choices).filter(
-    ([field, value]) => !omitted.includes(field) && !isDeepStrictEqual(Reflect.get(existing ?? {}, field), value),
+    ([field, value]) =>
+      value !== undefined && !omitted.includes(field) && !isDeepStrictEqual(Reflect.get(existing ?? {}, field), value),
   );
   if (changed.length === 0) return [];
   const fields = Object.fromEntries(changed);

@@ -10,11 +10,12 @@ import type { CliContext } from '../context.ts';
 export function operatorAt(
   cli: CliContext,
   { isPrompted }: DeployRequest,
-  { conceal }: Redactor,
+  { conceal, exempt }: Redactor,
 ): Operator & { suggestion(): Suggestion | undefined } {
   const confirmations = new Map<string, boolean>();
   const selections = new Map<string, number | null>();
   const secrets = new Map<string, string | null>();
+  const warnings = new Set<string>();
   let suggestion: Suggestion | undefined;
   return {
     async confirm(question) {
@@ -35,10 +36,15 @@ export function operatorAt(
       return secrets.get(name) ?? null;
     },
     suggest(offered) {
-      suggestion = offered;
+      suggestion ??= offered;
     },
     suggestion: () => suggestion,
     conceal,
+    exempt,
+    warn(text) {
+      if (!warnings.has(text)) printStderr(cli, printable(`Warning: ${text}`));
+      warnings.add(text);
+    },
   };
 }
 

@@ -61,7 +61,9 @@ export async function planData(
   const vanished = [...new Set(source === home ? candidates : sources)].filter(
     (path) => !request.isForced && !isData(path) && hasDelivered(path) && !hasFiles(path),
   );
-  const filled = request.isEmptyAccepted ? [] : added.filter(hasFiles);
+  const filled = request.isEmptyAccepted
+    ? []
+    : added.filter((path) => hasFiles(path) && !hasOnlyPlaceholders(path, read));
   const isWritable = relativeBindsOf(loaded).some(
     (bind) => !bind.isReadOnly && filled.some((path) => isWithin(path, bind.source)),
   );
@@ -151,6 +153,11 @@ async function trackedDirectoriesOf(
     ({ source, files }) => files.every((file) => tracked.has(file)) && !ignored.has(newFileIn(source)),
   );
   return [...new Set(fixtures.map(({ source }) => source))];
+}
+
+/** Files that exist only because git cannot track an empty directory. */
+function hasOnlyPlaceholders(path: string, read: ReadEntry): boolean {
+  return filesIn(path, read)?.every((file) => /^\.(git)?(keep|ignore)$/.test(basename(file))) ?? false;
 }
 
 const isStoreImage = (image: string): boolean =>

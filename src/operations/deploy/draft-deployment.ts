@@ -6,7 +6,6 @@ import { withBuiltImages } from '../../compose/built-images.ts';
 import { isSopsEncrypted } from '../../compose/sops.ts';
 import { RELEASED_VARIABLE_ADVICE, variableAdviceOf } from '../../compose/variable-advice.ts';
 import { stacksSchema } from '../../model/cluster-spec/stacks-schema.ts';
-import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { isReleased } from '../../model/stack-source.ts';
 import { explainOlderController } from '../../report/older-controller.ts';
@@ -15,7 +14,13 @@ import { isDefaultOverride } from '../../spec-files/default-files.ts';
 import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
 import { DamagedRelease, entryIn } from '../../spec-files/delivery/releases.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
-import { allLocatedSpecs, type LocatedSpec, readSpecDirectory } from '../../spec-files/spec-files.ts';
+import {
+  allLocatedSpecs,
+  formatValidationErrors,
+  type LocatedSpec,
+  readSpecDirectory,
+  validationErrorsIn,
+} from '../../spec-files/spec-files.ts';
 import { assertNoSecretInNames, checkDefaultEnv } from './check-variables.ts';
 import { chooseBuilds, withSetImages } from './choose-builds.ts';
 import { projectNameOf } from './choose-name.ts';
@@ -24,12 +29,13 @@ import type { DeployDraft, DeployRequest } from './deploy-plan.ts';
 import { findProject } from './find-project.ts';
 import { keptPartsOf, specWithKeptParts } from './kept-parts.ts';
 import { chooseFiles, type LocatedProject, pathsFrom, placeProject } from './locate-project.ts';
-import { findOfferedProject } from './offer-production.ts';
+import { findOfferedProject, withoutOverride } from './offer-production.ts';
 import { ABSENT_OPERATOR, type Operator } from './operator.ts';
 import { loadPreviousStack } from './previous-stack.ts';
 import { isEnvTracked } from './private-files.ts';
+import { assertProfilesKeepServices, profilesOf } from './profiles.ts';
 import { createProjectLoader, type ProjectLoader } from './project-loader.ts';
-import { withoutPublicValues } from './redaction.ts';
+import { publicNamesOf } from './redaction.ts';
 import { releaseAdvice } from './release/advice.ts';
 import { chooseSpec, type SpecChoice } from './release/choose-spec.ts';
 import { draftRelease, type ReleaseInputs } from './release/draft-release.ts';
@@ -55,8 +61,10 @@ export async function findValidSpec(cluster: string, paths: Paths): Promise<Loca
 }
 
 function specOf({ file, document }: LocatedSpec) {
-  if (!document.spec) throw badInput(`the spec of ${document.name} has errors: ${SKEP.validate(file.path)}`);
-  return document.spec;
+  if (document.spec) return document.spec;
+  throw badInput(
+    [`The spec of ${document.name} has errors:`, ...formatValidationErrors(validationErrorsIn(file))].join('\n'),
+  );
 }
 
 /**
@@ -82,6 +90,7 @@ export async function draftDeployment(
     isNew: ({ name, entry }) => !entry && !entryIn(controller.located, name) && !controller.releases.has(name),
   });
   const { name } = found;
+  operator.exempt([cluster, name]);
   const whyNoReleases = await explainOlderController('0.10', cluster, paths.status);
   if (isReleased(found.entry) && whyNoReleases !== null)
     throw badInput(`Stack ${name} has released: true, which needs skep 0.10. ${whyNoReleases} Nothing was written.`);
@@ -116,16 +125,19 @@ export async function draftDeployment(
     // As in KEY_FILE=key.json. The plan and the advice of a refusal must be able to name that file.
     const isPath = (value: string) =>
       running?.files.has(join(place.home, value)) || existsSync(join(place.source, value));
-    const conceal: Operator['conceal'] = (values) =>
-      operator.conceal(withoutPublicValues(values, [cluster, name, ...Object.values(values).filter(isPath)]));
+    const conceal: Operator['conceal'] = (values) => {
+      operator.exempt(Object.values(values).filter(isPath));
+      operator.conceal(values);
+    };
     const known = { request, place, tree, previous: running, sent, operator: { ...operator, conceal } };
     stored = { ...known, secrets: await readSecrets(known, caller) };
   }
   const read = stored?.secrets.read ?? place.read;
   const chosen = await withOverrideChoice(chooseFiles(request, found, { ...place, read }), request, operator);
-  const profiles = request.profiles.length > 0 ? [...request.profiles] : chosen.existing?.profiles;
+  const profiles = profilesOf(request, chosen.existing);
   const variableAdvice = await variableAdviceFor(chosen, stored, caller);
   const loader = createProjectLoader(chosen, { ...(profiles && { profiles }), variableAdvice }, caller);
+  operator.exempt(publicNamesOf(name, (await loader.load(chosen)).project));
   const inputs =
     stored && (await releaseInputsOf(chosen, { ...stored, isNew: !deployed && !isLeftover }, loader, caller));
   const project = inputs?.variables.project ?? chosen;
@@ -163,10 +175,13 @@ export async function draftDeployment(
   };
   const used = () => parts.translate({ ...declaration, built: parts.builds.built, data: [...parts.data.paths] });
   assertNoSecretInNames(parts.loaded);
+  assertProfilesKeepServices(base);
   const defaultEnvWarning = await checkDefaultEnv(base, used, caller);
   const released = spec && inputs && (await draftRelease(base, used(), spec, inputs, caller));
   const draft = { ...base, defaultEnvWarning, release: null, ...released };
-  return { ...draft, entry: entryOf(draft) };
+  const fields = entryOf(draft);
+  operator.exempt((fields.routes ?? []).map(({ host }) => host));
+  return { ...draft, entry: fields };
 }
 
 /** With `--replace`, a damaged release counts as a lost one. */
@@ -189,8 +204,10 @@ async function withOverrideChoice(project: LocatedProject, request: DeployReques
   const override = project.compose.slice(1).find(isDefaultOverride);
   if (project.existing || request.files.length > 0 || override === undefined) return project;
   const question = `${relative(project.home, override)} is usually a development override. Deploy it too?`;
-  if ((await operator.confirm(question)) !== false) return project;
-  return { ...project, compose: project.compose.filter((path) => path !== override) };
+  const compose = project.compose.filter((path) => path !== override);
+  const answer = await operator.confirm(question);
+  if (answer === null) operator.suggest(withoutOverride(request, project.home, override, compose));
+  return answer === false ? { ...project, compose } : project;
 }
 
 type StoredSecrets = SecretInputs & { readonly secrets: ProjectSecrets };

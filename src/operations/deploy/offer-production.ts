@@ -6,8 +6,15 @@ import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { projectNameOf } from './choose-name.ts';
 import type { DeployRequest } from './deploy-plan.ts';
 import type { FoundProject } from './locate-project.ts';
-import type { Operator } from './operator.ts';
-import { envFilesOf, isProductionEnv, productionComposeFiles, productionEnvOf } from './production-choices.ts';
+import type { Operator, Suggestion } from './operator.ts';
+import {
+  emptyProductionFiles,
+  envFilesOf,
+  isProductionEnv,
+  productionComposeFiles,
+  productionEnvOf,
+  servicesLeavingData,
+} from './production-choices.ts';
 
 /** Compose's default files are often those for development, so a stack's first run offers the production files. */
 
@@ -46,6 +53,9 @@ async function askForFiles(request: DeployRequest, project: FoundProject, { oper
   const options = (named.compose || listed ? [] : productionComposeFiles(project)).filter(
     (paths) => !(isSecond && envFilesOf(paths, project).some(isProductionEnv)),
   );
+  const empty = emptyProductionFiles(project);
+  for (const name of [...(named.compose || listed ? [] : empty.compose), ...(named.env || isSecond ? [] : empty.env)])
+    operator.warn(`${name} is empty, so skep does not offer it in place of Compose's default file.`);
   let isAsked = true;
   async function choose(question: string, choices: readonly string[], preferred = 0): Promise<number> {
     const answer = await operator.choose(question, choices, preferred);
@@ -72,7 +82,13 @@ async function askForFiles(request: DeployRequest, project: FoundProject, { oper
   const paths = (compose ?? listed ?? []).map(show);
   if (isAsked) return { ...(paths.length > 0 && { files: paths }), ...(env && { envFile: show(env) }) };
   const flags = [...paths.flatMap((path) => ['--file', path]), ...(env ? ['--env', show(env)] : [])];
-  const unused = [compose?.at(-1), env].flatMap((path) => (path ? show(path) : []));
+  const isEnvFile = env !== undefined && envFilesOf(found.compose, project).includes(env);
+  const unused = [
+    ...(compose ?? []).slice(-1).map(show),
+    ...(env ? [`${show(env)}${isEnvFile ? ' for the variables in its Compose files' : ''}`] : []),
+  ];
+  if (found.compose.length > 0)
+    operator.warn(`this run deploys Compose's default files, and does not use ${unused.join(' and ')}.`);
   operator.suggest(suggestionOf(request, project, { ...files, env: env ?? files.env }, unused, flags));
   return null;
 }
@@ -95,10 +111,28 @@ function suggestionOf(
   const secrets = [...new Set([files.env ?? '', ...envFilesOf(files.compose, project)])]
     .filter((path) => isProductionEnv(path) && project.read(path).kind === 'file')
     .flatMap((path) => ['--secret', relative(project.source, path)]);
+  const leaving = project.found.compose.length > 0 ? servicesLeavingData(project.found, files, project) : [];
+  const hold = `The controller will hold that command, because it gives ${nameList(leaving)} other volumes. The hold's step with ${SKEP.confirm(cluster, 'DIGEST')} starts production's database, on empty volumes. Its other steps keep the data of this run.`;
   return {
     afterRefusal: sentence(),
-    afterPlan: (isReleased: boolean) =>
+    afterPlan: (isReleased: boolean) => [
       sentence(PASSWORD_CAVEAT, ...(isRenamed ? ['--name', project.name] : []), ...(isReleased ? secrets : [])),
+      ...(leaving.length > 0 ? [hold] : []),
+    ],
+  };
+}
+
+/** For a first run that includes a default override without a question. The plan has its own warning. */
+export function withoutOverride(
+  { cluster, typedArguments = [cluster] }: DeployRequest,
+  home: string,
+  override: string,
+  others: readonly string[],
+): Suggestion {
+  const command = SKEP.deployWith([...typedArguments, ...others.flatMap((path) => ['--file', relative(home, path)])]);
+  return {
+    afterRefusal: `This run includes ${relative(home, override)}, which is usually a development override. To leave it out, run: ${command}`,
+    afterPlan: () => [],
   };
 }
 

@@ -1,8 +1,10 @@
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { decodeText } from '../../base/text-file.ts';
 import type { ReadEntry } from '../../compose/project/entries.ts';
 import { loadProject, type Project } from '../../compose/project/load-project.ts';
 import { createReader } from '../../compose/project/reader.ts';
+import { isDatabase } from '../../model/data/plain-files.ts';
+import { isScratchPath } from '../../model/data/storage.ts';
 import { defaultFilesIn, type FileChoice } from '../../spec-files/default-files.ts';
 import { valuesIn } from './release/env-edit.ts';
 
@@ -34,11 +36,47 @@ interface ProjectDirectory {
 
 export const isProductionEnv = (path: string): boolean => ENV_FILES.includes(basename(path));
 
-/** Each production file alone, and on top of the default file, as far as that is a whole project. The likelier use comes first. */
+function namesIn({ source, read }: ProjectDirectory): readonly string[] {
+  const listing = read(source);
+  return listing.kind === 'directory' ? listing.names : [];
+}
+
+const declaresServices = (text: string): boolean => /^["']?(services|include)["']?\s*:/m.test(text);
+
+/** The choices in the project's directory, and then those in `deploy/`. The likelier one comes first. */
 export function productionComposeFiles(directory: ProjectDirectory): readonly (readonly string[])[] {
   const { source, read } = directory;
-  const listing = read(source);
-  const names = listing.kind === 'directory' ? listing.names : [];
+  const nested = { source: join(source, 'deploy'), read };
+  const inDeploy =
+    namesIn(nested).length === 0 ? [] : [...choicesIn(nested), defaultFilesIn(nested.source, read).slice(0, 1)];
+  const [main] = defaultFilesIn(source, read);
+  return [
+    ...choicesIn(directory),
+    ...inDeploy.flatMap((paths) => {
+      const text = paths[0] ? textOf(paths[0], read) : '';
+      if (!declaresServices(text) || (main !== undefined && paths.length === 1 && text === textOf(main, read)))
+        return [];
+      const isComplete = main === undefined || isSelfContained(load({ compose: paths, env: null }, directory).project);
+      return [isComplete ? paths : [main, ...paths]];
+    }),
+  ];
+}
+
+/** The production files that are not offered, because they have only blank lines and comments. */
+export function emptyProductionFiles(directory: ProjectDirectory) {
+  const { source, read } = directory;
+  const names = namesIn(directory).filter((name) => {
+    if (!COMPOSE_FILE.test(name) && !ENV_FILES.includes(name)) return false;
+    const path = join(source, name);
+    return read(path).kind === 'file' && !/^\s*[^\s#]/m.test(textOf(path, read));
+  });
+  return { compose: names.filter((name) => COMPOSE_FILE.test(name)), env: names.filter(isProductionEnv) };
+}
+
+/** Each production file alone, and on top of the default file, as far as that is a whole project. */
+function choicesIn(directory: ProjectDirectory): readonly (readonly string[])[] {
+  const { source, read } = directory;
+  const names = namesIn(directory);
   const base = names.find((name) => BASE_FILE.test(name));
   const [main = base && join(source, base)] = defaultFilesIn(source, read);
   return names
@@ -46,7 +84,7 @@ export function productionComposeFiles(directory: ProjectDirectory): readonly (r
     .flatMap((name) => {
       const path = join(source, name);
       const text = textOf(path, read);
-      if (!/^["']?(services|include)["']?\s*:/m.test(text)) return [];
+      if (!declaresServices(text)) return [];
       if (main === undefined) return [[path]];
       // One of the two is a link to the other, or a copy of it.
       if (text === textOf(main, read)) return [];
@@ -101,7 +139,11 @@ export interface ProductionEnv {
 /** The production file that could replace `files.env`. One that has nothing for the Compose files belongs to the application. */
 export function productionEnvOf(files: FileChoice, directory: ProjectDirectory): ProductionEnv | undefined {
   const { source, read } = directory;
-  const paths = ENV_FILES.map((name) => join(source, name)).filter((path) => read(path).kind === 'file');
+  const [first = ''] = files.compose;
+  const places = dirname(first) === join(source, 'deploy') ? [dirname(first), source] : [source];
+  const paths = places
+    .flatMap((place) => ENV_FILES.map((name) => join(place, name)))
+    .filter((path) => read(path).kind === 'file');
   const defaults = (files.env !== null && variablesIn(files.env, read)) || [];
   const candidates = paths.flatMap((path) => {
     const names = variablesIn(path, read);
@@ -121,6 +163,34 @@ export function productionEnvOf(files: FileChoice, directory: ProjectDirectory):
 /** The other files that loading these Compose files reads or misses, which are mostly those of `env_file`. */
 export const envFilesOf = (compose: readonly string[], directory: ProjectDirectory): readonly string[] =>
   load({ compose, env: null }, directory).paths.filter((path) => !compose.includes(path));
+
+/**
+ * The services whose data stays behind if a stack changes from one choice of files to the other, and the new files add
+ * a volume. The controller holds such a deployment.
+ */
+export function servicesLeavingData(from: FileChoice, to: FileChoice, directory: ProjectDirectory): readonly string[] {
+  const [before = [], after = []] = [from, to].map((files) => dataMountsOf(load(files, directory).project));
+  const isIn = (mounts: typeof before, { source }: { readonly source: string }) =>
+    mounts.some((one) => one.source === source);
+  const added = after.filter((mount) => !isIn(before, mount));
+  const left = before.filter(
+    (mount) => !isIn(after, mount) && added.some(({ key, target }) => key === mount.key || target === mount.target),
+  );
+  return [...new Set(left.map(({ key }) => key))];
+}
+
+/** The writable volumes, and the directories of databases. Any other bind of a development file is usually source code. */
+function dataMountsOf({ services, volumes }: Project) {
+  return [...services].flatMap(([key, { value }]) => {
+    const isStore = isDatabase({ image: value.image, labels: {} });
+    const mounts = (value.volumes ?? []).flatMap(({ type, source, target, read_only: isReadOnly }) => {
+      const isData = isStore ? !target.startsWith('/docker-entrypoint') : type === 'volume' && !isScratchPath(target);
+      return source && isData && !isReadOnly ? { key, target, source: volumes.get(source)?.value.name ?? source } : [];
+    });
+    // A database without a mount gets a volume for its image's VOLUME.
+    return isStore && mounts.length === 0 ? { key, target: key, source: `${key} (image)` } : mounts;
+  });
+}
 
 function load({ compose, env }: FileChoice, { source, read }: ProjectDirectory) {
   const paths: string[] = [];

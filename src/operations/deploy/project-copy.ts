@@ -77,7 +77,8 @@ export function entriesAfterCopy(
     if (entry === null)
       return {
         kind: 'refused',
-        reason: 'is outside of the project directory: deploy a parent directory, with --file',
+        reason:
+          'is outside of the project directory: copy it into the project, or deploy a parent directory, with --file',
         isOutsideProject: true,
       };
     const inCopy = entry.kind === 'directory' ? readSpecs(path) : null;

@@ -1,5 +1,6 @@
 import { basename } from 'node:path';
 import { isText } from '../../base/text-file.ts';
+import type { Project } from '../../compose/project/load-project.ts';
 import type { UsedFile } from '../../compose/project/reader.ts';
 import { isCredential } from '../../compose/service-settings.ts';
 import { isEnvFileName } from '../../compose/translate/content.ts';
@@ -28,22 +29,35 @@ function withoutPieces(text: string, value: string, name: string): string {
   return rest;
 }
 
+/** Ordinary values of an env file that also occur in skep's messages, and in the names of images. */
+const PUBLIC_VALUE = /^(production|development|postgres|localhost)$/;
+
 export function createRedactor() {
   /** Each with the name that replaces it. Output arrives in lines, so each line of a value counts by itself. */
   const names = new Map<string, string>();
   const credentials = new Map<string, string>();
+  const publicNames = new Set<string>();
+  const isPublic = (value: string): boolean => [...publicNames].some((name) => name.includes(value));
   const redactorOf = (known: ReadonlyMap<string, string>) => (text: string) =>
     [...known]
+      .filter(([value]) => !isPublic(value))
       .sort(([a], [b]) => b.length - a.length)
       .reduce((rest, [value, name]) => withoutPieces(redactVariableValues(rest, { [name]: value }), value, name), text);
   return {
     conceal(values: EnvValues): void {
       for (const [name, value] of Object.entries(values))
         for (const line of [...value.split(/\r?\n/), ...passwordsIn(value)].map((text) => text.trim())) {
-          if (isWord(line)) continue;
+          if (isWord(line) || PUBLIC_VALUE.test(line) || name === 'COMPOSE_FILE') continue;
           names.set(line, name);
           if (isCredential(name, value)) credentials.set(line, name);
         }
+    },
+    /**
+     * Adds names that the output shows anyway, such as those of services. Replacing a password that is such a name would
+     * garble the commands in an error, and reveal the password.
+     */
+    exempt(shown: readonly string[]): void {
+      for (const name of shown) publicNames.add(name);
     },
     redact: redactorOf(names),
     /** For the plan, whose ports, hosts and tags may also be values of an env file. */
@@ -51,20 +65,9 @@ export function createRedactor() {
   };
 }
 
-/** Ordinary values of an env file that also occur in skep's messages, and in the names of images. */
-const PUBLIC_VALUE = /^(production|development|postgres|localhost)$/;
-
-/**
- * Leaves out the values that the output shows anyway, such as a database that is named after its stack. Replacing them
- * would garble the commands in an error.
- */
-export const withoutPublicValues = (values: EnvValues, names: readonly string[]): EnvValues =>
-  Object.fromEntries(
-    Object.entries(values).filter(
-      ([variable, value]) =>
-        variable !== 'COMPOSE_FILE' && !PUBLIC_VALUE.test(value) && !names.some((name) => name.includes(value)),
-    ),
-  );
+/** The names of a stack's services and volumes. No variable can set them. */
+export const publicNamesOf = (stack: string, { services, inactiveServices, volumes }: Project): readonly string[] =>
+  [...services.keys(), ...inactiveServices.keys(), ...volumes.keys()].map((key) => `${stack}_${key}`);
 
 export type Redactor = ReturnType<typeof createRedactor>;
 

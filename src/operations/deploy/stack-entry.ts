@@ -2,8 +2,10 @@ import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { badInput } from '../../base/exit.ts';
 import { appendTo, changeText } from '../../spec-files/change-spec.ts';
+import { documentValueIn, patchText } from '../../spec-files/yaml-edit/patch-text.ts';
 import type { DeployDraft, EntryFields } from './deploy-plan.ts';
 import { pathsFrom } from './locate-project.ts';
+import { profilesOf } from './profiles.ts';
 import { withoutResults } from './release/result-fields.ts';
 import { routesWith } from './route-flags.ts';
 import { assertRoutesFit, withAcmeAccount } from './routes.ts';
@@ -26,7 +28,7 @@ export function entryOf({
 }: Omit<DeployDraft, 'entry'>): EntryFields {
   const { name, existing } = project;
   const { compose, env } = pathsFrom(dirname(located.file.path), project);
-  const profiles = request.profiles.length > 0 ? [...request.profiles] : existing?.profiles;
+  const profiles = profilesOf(request, existing);
   const routes = routesWith(existing?.routes, request);
   assertRoutesFit(name, routes, current);
   if (request.edition !== undefined && olderController !== null)
@@ -43,7 +45,7 @@ export function entryOf({
     ...(release && { released: true }),
     compose,
     ...(env !== null && !isEnvImplied && { env }),
-    ...(profiles && { profiles }),
+    ...((profiles || existing?.profiles) && { profiles }),
     ...(data.paths.length > 0 && { data: [...data.paths] }),
     ...((Object.keys(builds.built).length > 0 || existing?.built) && { built: builds.built }),
     ...(builds.pushTo.length > 0 && { pushTo: [...builds.pushTo] }),
@@ -61,10 +63,25 @@ export function specTextWith({ request, located, current, release }: DeployDraft
   const index = stacks.findIndex(({ name }) => name === entry.name);
   const before: Readonly<Record<string, unknown>> | undefined = stacks[index];
   const changes = Object.entries(entry).flatMap(([field, value]) =>
-    isDeepStrictEqual(before?.[field], value) ? [] : { path: `spec.stacks[${index}].${field}`, value },
+    value === undefined || isDeepStrictEqual(before?.[field], value)
+      ? []
+      : { path: `spec.stacks[${index}].${field}`, value },
   );
   const text = before
     ? changeText(located.file.text, request.cluster, changes).text
     : appendTo(located.file.text, request.cluster, 'spec.stacks', [entry]);
-  return withAcmeAccount(text, written, entry.routes ?? [], request.acmeEmail);
+  const dropsProfiles = before?.profiles !== undefined && 'profiles' in entry && entry.profiles === undefined;
+  const edited = dropsProfiles ? withoutProfiles(text, request.cluster, index) : text;
+  return withAcmeAccount(edited, written, entry.routes ?? [], request.acmeEmail);
+}
+
+function withoutProfiles(text: string, cluster: string, index: number): string {
+  const document = structuredClone(documentValueIn(text, cluster)) as { spec: { stacks: Record<string, unknown>[] } };
+  delete document.spec.stacks[index]?.profiles;
+  const edited = patchText(text, cluster, document);
+  if (edited === null)
+    throw badInput(
+      `spec.stacks[${index}].profiles comes from a YAML anchor (&), so delete it yourself. Nothing was written.`,
+    );
+  return edited;
 }

@@ -1,19 +1,13 @@
 import { dirname } from 'node:path';
 import { memoryEntries } from '../../compose/project/entries.ts';
+import { readProject } from '../../compose/read-project.ts';
 import { isSopsEncrypted } from '../../compose/sops.ts';
 import { entryWithRelease, releaseFilesIn, type StackSource } from '../../model/stack-source.ts';
 import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
 import { entryIn } from '../../spec-files/delivery/releases.ts';
 import { secretPathsOf } from '../../spec-files/delivery/stored-secrets.ts';
 import { secretFilesOf } from '../../spec-files/secret-files.ts';
-import {
-  createRedactor,
-  possibleValuesOf,
-  secretValuesOf,
-  storedFilesOf,
-  withoutPublicValues,
-} from '../deploy/redaction.ts';
-import type { EnvValues } from '../deploy/release/env-edit.ts';
+import { createRedactor, possibleValuesOf, publicNamesOf, secretValuesOf, storedFilesOf } from '../deploy/redaction.ts';
 import { bytesIn } from '../deploy/release/env-files.ts';
 
 export interface StackRedactor {
@@ -31,9 +25,9 @@ export async function stackRedactorOf(
   stack: string,
   decrypt: (path: string, bytes: Buffer) => Promise<Buffer>,
 ): Promise<StackRedactor> {
-  const { conceal, redact } = createRedactor();
+  const { conceal, exempt, redact } = createRedactor();
   const { located } = controller;
-  const add = (values: EnvValues) => conceal(withoutPublicValues(values, [located?.document.name ?? '', stack]));
+  exempt([located?.document.name ?? '', stack]);
   const source = controller.releaseOf(stack);
   let isComplete = true;
   const plainTexts = new Map<string, Buffer | null>();
@@ -45,7 +39,7 @@ export async function stackRedactorOf(
     return plainTexts.get(key) ?? Buffer.alloc(0);
   }
   for (const { path, bytes } of source ? storedFilesOf(source, [...secretPathsOf(source), ...encryptedIn(source)]) : [])
-    for (const values of possibleValuesOf(path, await plainTextOf(path, bytes))) add(values);
+    for (const values of possibleValuesOf(path, await plainTextOf(path, bytes))) conceal(values);
   const entry = entryIn(located, stack);
   const spec = located?.document.spec;
   if (!located || !entry || !spec || (entry.released && !source))
@@ -56,12 +50,13 @@ export async function stackRedactorOf(
   const stacks = [
     { ...(source ? entryWithRelease(entry, source) : entry), released: false, privateFiles: [], routes: [] },
   ];
+  for (const one of stacks) exempt(publicNamesOf(stack, readProject(one, dirname(located.file.path), read).project));
   const { backups: _, ...rest } = spec.spec;
   const alone = { ...located, document: { ...located.document, spec: { ...spec, spec: { ...rest, stacks } } } };
   for (const { path, isEnvFile } of secretFilesOf(alone, (file) => bytesIn({ read }, file).toString(), read)) {
     const bytes = await plainTextOf(path, bytesIn({ read }, path));
     isComplete &&= read(path).kind === 'file';
-    add(secretValuesOf(path, { role: isEnvFile ? 'env' : 'secret', bytes }));
+    conceal(secretValuesOf(path, { role: isEnvFile ? 'env' : 'secret', bytes }));
   }
   return { redact, isComplete };
 }

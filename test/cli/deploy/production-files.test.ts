@@ -134,3 +134,91 @@ describe('a first skep deploy --yes', () => {
     expect(files()).toEqual(['compose.prod.yaml .env.production']);
   });
 });
+
+describe('a Compose file in deploy/', () => {
+  const NESTED = { 'deploy/compose.yaml': `name: shop\n${web()}`, 'deploy/.env.production': 'TAG=1' };
+
+  it.each([
+    ['alone', {}],
+    ['beside a default file', { 'compose.yaml': `name: shop\n${web(', command: debug')}` }],
+  ])('is offered %s, and a later run keeps it', async (_, more) => {
+    const { onTerminal, files } = await aShop({ ...NESTED, ...more });
+    await onTerminal(['', '']);
+    await onTerminal([]);
+    expect(files()).toEqual(['deploy/compose.yaml deploy/.env.production']);
+  });
+
+  it('is named in the refusal of --yes', async () => {
+    const { harness, output, type, files } = await aShop(NESTED);
+    expect(await harness.run('deploy', 'prod', 'shop', '--yes')).toBe(2);
+    const flags = ['--file', 'deploy/compose.yaml', '--env', 'deploy/.env.production'];
+    await runAdvice(output(), SKEP.deployWith(['prod', 'shop', '--yes', ...flags]), type);
+    expect(files()).toEqual(['deploy/compose.yaml deploy/.env.production']);
+  });
+});
+
+describe('the files that a first skep deploy --yes does not use', () => {
+  async function outputWith(files: Readonly<Record<string, string>>) {
+    const shop = await aShop(files);
+    await shop.harness.run('deploy', 'prod', 'shop', '--yes');
+    return shop;
+  }
+
+  it('include an empty production file', async () => {
+    const { output } = await outputWith({ ...FILES, 'compose.prod.yaml': '# later\n', '.env.production': '' });
+    for (const name of ['compose.prod.yaml', '.env.production']) expect(output()).toContain(`${name} is empty`);
+  });
+
+  it('are not said to include the env_file of a service', async () => {
+    const { output } = await outputWith({
+      'compose.yaml': web(', env_file: .env.prod'),
+      '.env': 'TAG=1',
+      '.env.prod': 'TAG=2',
+    });
+    expect(output()).toContain('does not use .env.prod for the variables in its Compose files');
+  });
+
+  it('can include the development override, by the command in its refusal', async () => {
+    const override = { 'compose.override.yaml': 'services: {web: {privileged: true}}' };
+    const { output, type, files } = await outputWith({ 'compose.yaml': web(), '.env': 'TAG=1', ...override });
+    await runAdvice(output(), SKEP.deployWith(['prod', 'shop', '--yes', '--file', 'compose.yaml']), type);
+    expect(files()).toEqual(['compose.yaml .env']);
+  });
+
+  it.each([
+    ['dev', 'live', true],
+    ['', 'live', true],
+    ['data', 'data', false],
+  ])('are named before the plan, and with the volumes %j and %j, their hold is %s', async (first, second, isHeld) => {
+    const withDatabase = (code: number, volume: string) =>
+      `${composeWith(code, '    ports: ["80:80"]\n')}  db: {image: "postgres:17", volumes: [${volume && `"${volume}:/var/lib/postgresql/data"`}]}\nvolumes: {${volume && `${volume}: {}`}}\n`;
+    const team = await aTeam({ 'compose.yaml': withDatabase(0, first), 'compose.prod.yaml': withDatabase(1, second) });
+    const { output } = await team.ana.deploy();
+    expect(output).toMatch(/does not use compose.prod.yaml.*Stack shop has 2 services/s);
+    expect(output.includes('will hold that command, because it gives db other volumes')).toBe(isHeld);
+    await team.reconcile(3);
+    const correction = await team.ana.deploy({ files: ['compose.prod.yaml'] });
+    expect(team.stack()?.state, correction.output).toBe(isHeld ? 'Held' : 'Healthy');
+    expect(correction.output.includes(SKEP.confirm('demo'))).toBe(isHeld);
+  });
+});
+
+describe('a first skep deploy', () => {
+  it.each(['postgres', 'database-1'])('shows the service %s, which is also a password', async (name) => {
+    const { ana } = await aTeam({
+      'compose.yaml': `${composeWith(0)}  ${name}: {image: "db:1"}\n`,
+      '.env': `DATABASE_URL=postgres://app:${name}@${name}:5432/shop\n`,
+    });
+    expect((await ana.deploy()).output).toContain(`Stack shop has 2 services: web, ${name}.`);
+  });
+
+  it('needs no --empty for a data directory that has only placeholders', async () => {
+    const { harness, spec } = await aShop({
+      'compose.yaml': 'services: {db: {image: "postgres:17", volumes: ["./pg:/var/lib/postgresql/data"]}}',
+      'pg/.gitignore': '*\n!.gitignore\n',
+      'pg/backups/.gitkeep': '',
+    });
+    expect(await harness.run('deploy', 'prod', 'shop', '--yes')).toBe(WRITTEN);
+    expect(spec().stacks[0].data).toEqual(['./pg']);
+  });
+});

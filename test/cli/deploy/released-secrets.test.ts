@@ -6,7 +6,7 @@ import { draftDeployment } from '../../../src/operations/deploy/draft-deployment
 import { ABSENT_OPERATOR } from '../../../src/operations/deploy/operator.ts';
 import { planDeployment } from '../../../src/operations/deploy/plan-deployment.ts';
 import { concealSecretsOf } from '../../../src/operations/deploy/private-files.ts';
-import { createRedactor, withoutPublicValues } from '../../../src/operations/deploy/redaction.ts';
+import { createRedactor } from '../../../src/operations/deploy/redaction.ts';
 import { localReleaseStore } from '../../../src/spec-files/delivery/local-release-store.ts';
 import { encrypted, useFakeSops } from '../../support/fake-sops.ts';
 import { aProject } from '../support/compose-project.ts';
@@ -20,10 +20,13 @@ function requestFor(cluster: string, dir: string) {
 /** What the output of a build, and every error, passes through once the project is loaded. */
 async function redactorOf({ harness }: Awaited<ReturnType<typeof aReleasedProject>>, secrets: readonly string[]) {
   const paths = pathsOf({}, harness.context);
-  const { conceal, redact } = createRedactor();
+  const { conceal, exempt, redact } = createRedactor();
   const request = { ...requestFor('demo', harness.dir), secrets };
   const controller = await localReleaseStore('demo', paths).read();
-  await draftDeployment(request, paths, harness.context, { controller, operator: { ...ABSENT_OPERATOR, conceal } });
+  await draftDeployment(request, paths, harness.context, {
+    controller,
+    operator: { ...ABSENT_OPERATOR, conceal, exempt },
+  });
   return redact;
 }
 
@@ -38,7 +41,10 @@ it('leaves the words of its own messages alone', async () => {
   const project = await aReleasedProject('NODE_ENV=production\nCOMPOSE_FILE=compose.yaml\n');
   const message = "To send production's version, add --file compose.yaml";
   expect((await redactorOf(project, []))(message)).toBe(message);
-  expect(withoutPublicValues({ DB: 'web-shop', KEY: 'web-shop-key' }, ['web-shop'])).toEqual({ KEY: 'web-shop-key' });
+  const redactor = createRedactor();
+  redactor.conceal({ DB: 'web-shop', KEY: 'web-shop-key' });
+  redactor.exempt(['web-shop']);
+  expect(redactor.redact('web-shop has web-shop-key')).toMatch(/^web-shop has \$\{KEY\}$/);
 });
 
 it('leaves the name of a file alone, although a variable has it', async () => {
