@@ -50,7 +50,8 @@ export async function checkFormat(
   }
   const listed = stack.compose.map((path) => resolve(directory, path));
   const defaults = defaultFilesIn(projectDirectory, read);
-  const unlisted = defaults[0] === listed[0] ? defaults.filter((path) => !listed.includes(path)) : [];
+  const unlisted =
+    defaults[0] === listed[0] ? defaults.filter((path) => !listed.includes(path) && read(path).kind === 'file') : [];
   const content = [...loaded.files].flatMap(([path, { role, bytes }]) => (role === 'content' && bytes ? path : []));
   const ignored = await ignoredByGit(projectDirectory, content, caller);
   const shown = (paths: Iterable<string>): string => [...paths].map((path) => relative(directory, path)).join(', ');

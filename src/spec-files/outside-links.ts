@@ -23,13 +23,17 @@ export function findOutsideLinks(located: LocatedSpec, root: string): OutsideLin
     return text.ok ? text.value : '';
   };
   const { aws, stacks = [] } = document.spec?.spec ?? {};
-  const links = [
-    ...referencedFilesOf(located, read, () => ({ kind: 'missing' })),
-    ...(aws?.template?.file ? [resolve(dirname(file.path), aws.template.file)] : []),
-  ].filter((path) => isOutsideLink(root, path));
-  if (links.length === 0) return null;
+  const linksOf = (spec: LocatedSpec): readonly string[] =>
+    [
+      ...referencedFilesOf(spec, read, () => ({ kind: 'missing' })),
+      ...(aws?.template?.file ? [resolve(dirname(file.path), aws.template.file)] : []),
+    ].filter((path) => isOutsideLink(root, path));
+  const links = linksOf(located);
+  if (links.length === 0 || !document.spec) return null;
+  const accepting = { ...document.spec.spec, stacks: stacks.filter(({ format }) => format !== 'Compose') };
+  const used = linksOf({ ...located, document: { ...document, spec: { ...document.spec, spec: accepting } } });
   const names = [document.name ?? '', ...stacks.map(({ name }) => name)];
-  const warnings = links.map((path) => outsideLinkWarning(root, path));
+  const warnings = used.map((path) => outsideLinkWarning(root, path));
   const redact = linkedValueRedactor(links.map(read), names);
   const isRepeated = (text: string): boolean => warnings.some((warning) => text.endsWith(warning));
   return {

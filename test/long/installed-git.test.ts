@@ -148,7 +148,7 @@ describe('skep on the managers, following a git repository', () => {
       git('fetch', '--quiet', url, 'skep-status');
       return JSON.parse(git('show', 'FETCH_HEAD:prod.json')).status.source.commit === git('rev-parse', 'HEAD');
     });
-    expect(git('ls-tree', '--name-only', 'FETCH_HEAD')).toBe('prod.json');
+    expect(git('ls-tree', '--name-only', 'FETCH_HEAD')).toBe('_publishers.json\nprod.json');
   });
 
   it('pushes only the files that git ignores', async () => {

@@ -1,6 +1,7 @@
 import { dirname, relative, resolve, sep } from 'node:path';
 import { mapLimit } from '../../base/concurrency.ts';
 import { EXIT } from '../../base/exit.ts';
+import { groupedBy } from '../../base/grouped-by.ts';
 import { readWithin } from '../../base/read-within.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { printable } from '../../report/printable.ts';
@@ -48,6 +49,7 @@ export const addValidate: AddCommand = ({ register, context, action }) => {
         }
       }
       const documents = allLocatedSpecs(files);
+      const unlocated: Unlocated = new Map();
       const results = await mapLimit(documents, MAX_CONCURRENCY, async (located) => {
         const root = roots.get(located.file) ?? specs;
         const { checkBackupSettings } = await import('../../spec-files/check-backup-settings.ts');
@@ -55,7 +57,7 @@ export const addValidate: AddCommand = ({ register, context, action }) => {
         const { findOutsideLinks } = await import('../../spec-files/outside-links.ts');
         const checks = [
           await checkTemplateFile(located, root),
-          await checkStackFiles(located, root, context),
+          await checkStackFiles(located, root, unlocated, context),
           await checkBackupSettings(located, root, context),
           await checkTrackedSecrets(located, root, context),
         ];
@@ -71,9 +73,17 @@ export const addValidate: AddCommand = ({ register, context, action }) => {
         ...results.flat().flatMap((result) => result.errors),
       ];
       print(context, errors);
-      for (const warning of new Set(results.flat().flatMap((result) => result.warnings))) printStderr(context, warning);
-      for (const { document } of documents)
-        for (const warning of document.warnings) printStderr(context, `${document.name}: ${warning}`);
+      const warnings = [...new Set(results.flat().flatMap((result) => result.warnings))];
+      for (const [first = '', ...others] of groupedBy(warnings, (text) => unlocated.get(text) ?? text).values())
+        printStderr(
+          context,
+          others.length > 0 ? `${first}\n  (also in ${plural(others.length, 'other cluster')})` : first,
+        );
+      const specWarnings = documents.flatMap(({ document: { name, warnings } }) =>
+        warnings.map((text) => ({ name, text })),
+      );
+      for (const [text, group] of groupedBy(specWarnings, ({ text }) => text))
+        printStderr(context, `${group.map(({ name }) => name).join(', ')}: ${text}`);
       if (errors.length > 0) {
         printStderr(context, `${plural(errors.length, 'error')}; ${plural(files.length, 'file')} read.`);
         return EXIT.badInput;
@@ -93,6 +103,9 @@ interface CheckResult {
   readonly warnings: readonly string[];
 }
 
+/** The text of each message about a stack without its location. Clusters that share a stack's files have equal ones. */
+type Unlocated = Map<string, string>;
+
 /** Checks the CloudFormation template that a cluster spec references. A template given by URL is not checked. */
 async function checkTemplateFile(located: LocatedSpec, root: string): Promise<CheckResult> {
   const { template, parameters = {} } = located.document.spec?.spec.aws ?? {};
@@ -110,7 +123,12 @@ async function checkTemplateFile(located: LocatedSpec, root: string): Promise<Ch
  * Reads a cluster spec's compose files as the controller would, and validates them with the docker client if it is
  * installed.
  */
-async function checkStackFiles(located: LocatedSpec, root: string, context: CliContext): Promise<CheckResult> {
+async function checkStackFiles(
+  located: LocatedSpec,
+  root: string,
+  unlocated: Unlocated,
+  context: CliContext,
+): Promise<CheckResult> {
   const { name, spec } = located.document;
   if (!name || !spec?.spec.stacks) return { errors: [], warnings: [] };
   const [{ readDeclaredStacks }, { NO_CLIENT }] = await Promise.all([
@@ -139,8 +157,12 @@ async function checkStackFiles(located: LocatedSpec, root: string, context: CliC
     formatFindings.set(stack, await checkFormat(declaration, { cluster: name, directory, root, isRejected }, context));
   }
   const { declaredExposureWarnings } = await import('../../model/exposure/notices.ts');
-  const withLocation = (stack: string, text: string): string =>
-    printable(`${locateStack(located, stack)}:1: stack ${stack}: ${text}`);
+  function withLocation(stack: string, ...lines: readonly string[]): string {
+    const text = `stack ${stack}: ${lines.map(printable).join('\n')}`;
+    const message = `${printable(locateStack(located, stack))}:1: ${text}`;
+    unlocated.set(message, text);
+    return message;
+  }
   return {
     errors: stacks.flatMap(({ name: stack, desired }) => {
       const isFailed = desired?.ok === false && desired.problem !== NO_CLIENT && !unchecked.has(stack);
@@ -175,7 +197,7 @@ async function checkStackFiles(located: LocatedSpec, root: string, context: CliC
               )
             : [],
         ),
-        ...(gap === undefined ? [] : [[withLocation(stack, gap), ...remediations.map(printable)].join('\n')]),
+        ...(gap === undefined ? [] : [withLocation(stack, gap, ...remediations)]),
         ...(desired?.ok === false && desired.problem === NO_CLIENT ? [NO_CLIENT_WARNING] : []),
         ...(unchecked.has(stack)
           ? [withLocation(stack, `not checked: ${unchecked.get(stack)} is ignored by git and missing here`)]

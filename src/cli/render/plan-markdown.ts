@@ -1,3 +1,4 @@
+import { groupedBy } from '../../base/grouped-by.ts';
 import { SKEP } from '../../model/commands.ts';
 import { holdPage } from '../../model/hold.ts';
 import type { Difference, Forecast, ForecastStop } from '../../model/plan.ts';
@@ -38,19 +39,56 @@ export function planMarkdown(plans: readonly Planned[], errors: readonly string[
     '',
     `Too long for a comment: ${omission}. \`${SKEP.plan()}\` shows all.`,
   ];
-  const full = [...title, ...plans.flatMap((plan) => clusterMarkdown(plan, true))];
+  const full = [...title, ...fleetMarkdown(plans, true)];
   if (fits(full)) return full;
-  const withoutSteps = [
-    ...truncatedHeader('the steps are omitted'),
-    ...plans.flatMap((plan) => clusterMarkdown(plan, false)),
-  ];
+  const withoutSteps = [...truncatedHeader('the steps are omitted'), ...fleetMarkdown(plans, false)];
   if (fits(withoutSteps)) return withoutSteps;
-  const summaries = plans.map((plan) => `* ${clusterHeading(plan)}: ${headlineOf([plan])}`);
-  const brief = [...truncatedHeader('each cluster is shown as one line'), '', ...summaries];
-  return fits(brief)
-    ? brief
-    : [...truncatedHeader('only cluster names are listed'), '', plans.map(({ name }) => code(name)).join(', ')];
+  const outcomes = [...groupedBy(plans, (plan) => headlineOf([plan]))];
+  const summaries = outcomes.map(([text, group]) => `* ${namesOf(group)}: ${text}`);
+  return [...truncatedHeader('only the totals of each cluster are shown'), '', ...summaries];
 }
+
+/** Prints equal changes once, and then names the unchanged clusters in one line. */
+function fleetMarkdown(plans: readonly Planned[], withSteps: boolean): string[] {
+  const unchanged = plans.filter(
+    (plan) => isAsDeclared([plan]) && describeOutcome([plan]) === NO_CHANGES && changesMarkdown(plan).length === 0,
+  );
+  const changed = plans.filter((plan) => !unchanged.includes(plan));
+  const groups = groupedBy(changed, (plan) => JSON.stringify([plan.location === null, changesMarkdown(plan)]));
+  const notes = [...groupedBy(unchanged, (plan) => effectsMarkdown(plan, false).join('\n'))].flatMap(([text, group]) =>
+    text === '' ? [] : ['', `**For ${namesOf(group)}:**`, ...text.split('\n')],
+  );
+  return [
+    ...[...groups.values()].flatMap((group) => groupMarkdown(group, withSteps)),
+    ...(unchanged.length > 0 ? ['', `As declared: ${namesOf(unchanged)} (${describeObservation(unchanged)}).`] : []),
+    ...notes,
+  ];
+}
+
+/** Clusters with the same changes. Their steps name their own machines, so only those of the first are shown. */
+function groupMarkdown(plans: readonly Planned[], withSteps: boolean): string[] {
+  const [first, ...others] = plans;
+  if (!first) return [];
+  const removal = first.location === null ? ' — specs removed' : '';
+  const heading =
+    others.length === 0 ? clusterHeading(first) : `${plural(plans.length, 'cluster')}: ${namesOf(plans)}${removal}`;
+  const variants = [...groupedBy(plans, (plan) => effectsMarkdown(plan, false).join('\n')).values()];
+  const effects = variants.flatMap((variant) => {
+    const [example = first] = variant;
+    const lines = effectsMarkdown(example, withSteps, variant.length > 1);
+    return variants.length > 1 && lines.length > 0 ? ['', `**For ${namesOf(variant)}:**`, ...lines] : lines;
+  });
+  const digests = plans.map(({ forecast }) => code(visibleForecast(forecast).digest)).join(', ');
+  const footer = `${others.length === 0 ? 'Digest' : 'Digests'} ${digests}, ${describeObservation(plans)}.`;
+  return ['', `#### ${heading}`, ...changesMarkdown(first), ...effects, '', footer];
+}
+
+const nameOf = ({ name, provider }: Planned): string => `${code(name)}${isSimulated(provider) ? ` ${SIMULATED}` : ''}`;
+const namesOf = (plans: readonly Planned[]): string => plans.map(nameOf).join(', ');
+
+/** The oldest observation counts. */
+const describeObservation = (plans: readonly Planned[]): string =>
+  `observed ${dayAndTime(Math.min(...plans.map(({ observedAt }) => observedAt)), 0)}`;
 
 function headlineOf(plans: readonly Planned[]): string {
   const outcome = describeOutcome(plans);
@@ -73,19 +111,24 @@ function validationErrorsMarkdown(errors: readonly string[]): string[] {
 
 const fits = (lines: readonly string[]): boolean => lines.join('\n').length <= MAX_COMMENT_CHARS;
 
-function clusterHeading({ name, provider, location }: Planned): string {
-  const badge = isSimulated(provider) ? ` ${SIMULATED}` : '';
-  return `${code(name)}${badge} — ${location === null ? 'spec removed' : code(location)}`;
+const clusterHeading = (plan: Planned): string =>
+  `${nameOf(plan)} — ${plan.location === null ? 'spec removed' : code(plan.location)}`;
+
+function changesMarkdown({ specChanges, forecast }: Planned): string[] {
+  const { differences } = visibleForecast(forecast);
+  return [
+    ...(specChanges.length > 0 ? ['', 'Spec changes:', '', ...diffMarkdown(specChanges)] : []),
+    ...(differences.length > 0 ? ['', ...diffMarkdown(differences)] : []),
+  ];
 }
 
-function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
+/** @param isExample the lines stand for other clusters too */
+function effectsMarkdown(plan: Planned, withForecast: boolean, isExample = false): string[] {
   const forecast = visibleForecast(plan.forecast);
-  const lines = ['', `#### ${clusterHeading(plan)}`];
-  if (plan.specChanges.length > 0) lines.push('', 'Spec changes:', '', ...diffMarkdown(plan.specChanges));
+  const lines: string[] = [];
   for (const text of plan.notCompared) lines.push('', `**Not compared:** ${code(text)}`);
   for (const error of plan.observationErrors) lines.push('', `**Could not observe:** ${code(error)}`);
   for (const warning of plan.warnings) lines.push('', `**Warning:** ${code(warning)}`);
-  if (forecast.differences.length > 0) lines.push('', ...diffMarkdown(forecast.differences));
   if (plan.cost) lines.push('', plannedCostText(plan.cost));
   const changes = plan.changeSets ?? [];
   if (changes.length > 0) lines.push('', 'Change sets:', '', ...fenced('', changes));
@@ -95,7 +138,7 @@ function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
     if (withForecast)
       lines.push(
         '',
-        `<details><summary>Forecast: ${size}</summary>`,
+        `<details><summary>Forecast${isExample ? ` for each, such as ${plan.name}` : ''}: ${size}</summary>`,
         '',
         ...forecastMarkdown(forecast),
         '',
@@ -117,8 +160,7 @@ function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
   }
   const deviations = truncateLines(deviationsOf(forecast));
   if (deviations.length > 0) lines.push('', ...deviations.map((text) => `* ${code(text)}`));
-  else if (isAsDeclared([plan]) && describeOutcome([plan]) === NO_CHANGES) lines.push('', 'As declared.');
-  return [...lines, '', `Digest ${code(forecast.digest)}, observed ${dayAndTime(plan.observedAt, 0)}.`];
+  return lines;
 }
 
 const diffMarkdown = (differences: readonly Difference[]): string[] =>

@@ -1,8 +1,9 @@
 import type { Declared } from '../../model/declared.ts';
 import { describeSteps } from '../../model/diagnosis.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
+import { otherRegionHold } from '../../model/other-region.ts';
 import type { Plan, Wait } from '../../model/plan.ts';
-import { describeProblem } from '../../model/problem.ts';
+import { describeProblem, type Problem } from '../../model/problem.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Step } from '../../model/step.ts';
@@ -135,9 +136,7 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
   if (record === null) return planCreation(declared, observed, facts);
   const otherWriterHold = otherWriter(record, facts);
   if (otherWriterHold) return { ...EMPTY, holds: [otherWriterHold] };
-  if (!observed.infrastructure.ok) {
-    return waitingPlan(`cannot observe the machines: ${describeProblem(observed.infrastructure.problem)}`);
-  }
+  if (!observed.infrastructure.ok) return planWithoutMachines(observed.infrastructure.problem);
   const infrastructure = observed.infrastructure.value;
   if (record.deletion !== null) return { ...EMPTY, ...planDeletion(record, record.deletion.because, infrastructure) };
 
@@ -152,6 +151,12 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
     count: 0,
   }));
   return reported ? { ...plan, drift: [...plan.drift, ...reported] } : plan;
+}
+
+/** Waits for the next observation, unless no retry can succeed. */
+function planWithoutMachines(problem: Problem): Plan {
+  const hold = otherRegionHold(problem);
+  return hold ? { ...EMPTY, holds: [hold] } : waitingPlan(`cannot observe the machines: ${describeProblem(problem)}`);
 }
 
 /** A cluster that has a record, and is not being deleted. */
@@ -292,9 +297,7 @@ function planCreation(declared: Declared, observed: Observed, facts: PlanFacts):
   if (desired.spec.spec.paused) return { ...EMPTY, differences, holds: [specPause(desired)] };
   const engineHold = harmfulEngineHold(desired, null);
   if (engineHold) return { ...EMPTY, differences, holds: [engineHold] };
-  if (!observed.infrastructure.ok) {
-    return waitingPlan(`cannot observe the machines: ${describeProblem(observed.infrastructure.problem)}`);
-  }
+  if (!observed.infrastructure.ok) return planWithoutMachines(observed.infrastructure.problem);
   const recordHold = missingRecordHold(desired, observed);
   if (recordHold) return { ...EMPTY, holds: [recordHold] };
   const record = firstRecord(desired, facts);

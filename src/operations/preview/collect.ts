@@ -40,7 +40,7 @@ import {
 } from './observation-source.ts';
 import { observationErrors, recordOf } from './observe-cluster.ts';
 import type { Planned } from './planned.ts';
-import { readSavedObservations } from './saved-observations.ts';
+import { readSavedObservations, savedClustersOf } from './saved-observations.ts';
 
 export interface PlanOptions {
   /** Files, directories or cluster names. If empty, plans the whole specs directory and the clusters whose spec was removed. */
@@ -69,7 +69,7 @@ export async function collectPlans(options: PlanOptions, paths: Paths, deps: Pre
     subjects.unshift(
       ...undeclaredClusters(
         locatedSpecs,
-        saved?.isDirectory ? [...saved.observations.keys()] : await existingClusterNames(paths),
+        saved?.isDirectory ? await savedClustersOf(paths.specs, saved) : await existingClusterNames(paths),
       ),
     );
   }

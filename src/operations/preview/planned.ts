@@ -1,4 +1,5 @@
 import type { ProviderKind } from '../../model/ids.ts';
+import { OTHER_REGION } from '../../model/other-region.ts';
 import type { Difference, Forecast } from '../../model/plan.ts';
 import type { PlannedCost } from '../../model/planned-cost.ts';
 import { visibleForecast } from '../../report/shown-forecast.ts';
@@ -35,4 +36,5 @@ export const isPending = ({ forecast }: Planned): boolean =>
 
 /** Why the controller would refuse the spec. Null if it would not. */
 export const refusalOf = ({ forecast }: Planned): string | null =>
-  forecast.holds.find(({ reason }) => reason === 'SpecInvalid')?.why ?? null;
+  // The region of this computer need not be the controller's.
+  forecast.holds.find(({ reason, what }) => reason === 'SpecInvalid' && what !== OTHER_REGION)?.why ?? null;

@@ -1,10 +1,14 @@
-import { stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readFile, realpath, stat } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { badInput } from '../../base/exit.ts';
+import { parseJson } from '../../base/parse-json.ts';
+import { isWithin } from '../../compose/project/entries.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import { PUBLISHERS_FILE, publishersSchema } from '../../model/status/status-branch.ts';
 import { readFleet } from '../../report/status-files.ts';
+import { repositoryOf } from '../../spec-files/ask-git.ts';
 import { readObserved } from './observe-cluster.ts';
 
 /** Observations saved in status files. */
@@ -17,6 +21,8 @@ export interface SavedObservations {
    * yet.
    */
   readonly isDirectory: boolean;
+  /** From the status branch: the specs directory of each cluster's controller, relative to the repository. */
+  readonly specDirectories?: ReadonlyMap<string, string>;
 }
 
 /** Reads one status file, or a directory of them. */
@@ -36,7 +42,11 @@ export async function readSavedObservations(path: string): Promise<SavedObservat
     observations.set(metadata.name, observed);
   }
   const reportedStacks = new Map(clusters.map(({ metadata, status }) => [metadata.name, status.stacks]));
-  return { observations, reportedStacks, isDirectory };
+  const publishers = parseJson(publishersSchema, await readFile(join(path, PUBLISHERS_FILE), 'utf8').catch(() => ''));
+  const specDirectories = new Map(
+    Object.entries(publishers ?? {}).map(([file, { specs }]) => [file.replace(/\.json$/, ''), specs]),
+  );
+  return { observations, reportedStacks, isDirectory, specDirectories };
 }
 
 /** The observation of a cluster that does not exist. */
@@ -49,4 +59,17 @@ export function emptyObservation(cluster: ClusterName, now: number): Observed {
     infrastructure: { ok: true, value: { machines: [], shared, unmanaged: [] } },
     swarm: { ok: true, value: null },
   };
+}
+
+/**
+ * The saved clusters whose specs belong in `specs`. The status branch also has the clusters of controllers that follow
+ * other directories of the repository. A cluster whose directory is unknown is included.
+ */
+export async function savedClustersOf(specs: string, { observations, specDirectories }: SavedObservations) {
+  const directory = await realpath(specs).catch(() => specs);
+  const root = repositoryOf(directory);
+  return [...observations.keys()].filter((name) => {
+    const followed = specDirectories?.get(name);
+    return root === null || followed === undefined || isWithin(directory, resolve(root, followed));
+  });
 }

@@ -2,6 +2,7 @@ import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { fail, ok, type Result } from '../../base/result.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Machine, SharedInfrastructure } from '../../model/observed.ts';
+import { REGION_FIELD } from '../../model/other-region.ts';
 import { type AsyncResult, type Problem, refused } from '../../model/problem.ts';
 import type { Infrastructure } from '../infrastructure.ts';
 import type { ClusterRef } from '../refs.ts';
@@ -120,7 +121,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
     if (desiredRegion !== configuredRegion.value)
       return refused(
         `skep is configured for region ${configuredRegion.value} (AWS_REGION), not ${desiredRegion}`,
-        'spec.aws.region',
+        REGION_FIELD,
       );
     const swept = await options.sweep(signal);
     if (!swept.ok) return swept;

@@ -4,6 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
 import { commandStep, describeSteps } from '../../../src/model/diagnosis.ts';
 import type { Observed } from '../../../src/model/observed.ts';
+import { refused } from '../../../src/model/problem.ts';
 import { planListSchema } from '../../../src/model/status/plan-list.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import { toStoredInfrastructure } from '../../../src/model/status/stored-infrastructure.ts';
@@ -90,6 +91,41 @@ describe('skep plan', () => {
     expect(harness.stdout.text()).toContain('not compared: lifecycle hooks (access denied)');
   });
 
+  it('reports only the removed specs of its own directory, if controllers share the status branch', async () => {
+    const { dir, run, stdout } = await createCliHarness();
+    await put(dir, '.git/HEAD', '');
+    await put(dir, 'clusters/eu/demo.yaml', DEMO);
+    for (const name of ['paris', 'ohio']) {
+      const observed = { ...anObserved(), cluster: name, record: ok(aRecord()) };
+      await putStatus(
+        dir,
+        aStatus(name, { observation: { ...observed, infrastructure: kept(observed.infrastructure) } }),
+      );
+    }
+    const publisher = (specs: string) => ({ id: specs, specs });
+    await put(dir, 'status/_publishers.json', {
+      'paris.json': publisher('clusters/eu'),
+      'ohio.json': publisher('clusters/us'),
+    });
+    async function planned(specs: string) {
+      const before = stdout.text().length;
+      await run('plan', '--specs', specs, '--observed', 'status', '-o', 'json');
+      return planListSchema.parse(JSON.parse(stdout.text().slice(before))).plans.map(({ name }) => name);
+    }
+    expect([await planned('clusters/eu'), await planned('clusters')]).toEqual([
+      ['paris', 'demo'],
+      ['ohio', 'paris', 'demo'],
+    ]);
+  });
+
+  it('shows the hold of a spec for another region, and fails as for any cluster that it cannot observe', async () => {
+    const infrastructure = refused('skep is configured for region eu-west-1', 'spec.aws.region');
+    const harness = await createCliHarness({ provider: async () => showing(anObserved({ infrastructure })) });
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    expect(await harness.run('plan')).toBe(1);
+    expect(harness.stdout.text()).toMatch(/Held:.*another region/s);
+  });
+
   it('names what an upgrade from Docker 28 to 29 changes', async () => {
     const swarm = ok(aSwarm({ members: [aMember('m1', { engineVersion: '28.5.2' })] }));
     const harness = await createCliHarness({ provider: async () => showing({ ...anObserved(), swarm }) });
@@ -158,13 +194,13 @@ describe('skep plan', () => {
 
       #### \`demo\` (simulated) — \`\` de\`mo\`|<b>.yaml:1 \`\`
 
-      **Warning:** \`spec.managers.count: 1 manager tolerates no loss: the swarm cannot be changed while the manager is down\`
-
       \`\`\`diff
       + cluster demo  simulated
       + pool managers  0 → 1 nodes
       + pool web  0 → 2 nodes
       \`\`\`
+
+      **Warning:** \`spec.managers.count: 1 manager tolerates no loss: the swarm cannot be changed while the manager is down\`
 
       <details><summary>Forecast: 7 batches, 10 steps</summary>
 

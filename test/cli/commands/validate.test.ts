@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { dockerTemplate } from '../../support/aws/own-templates.ts';
 import { createCliHarness } from '../support/cli-context.ts';
+import { put } from '../support/status-builder.ts';
 
 /** The example's. */
 const withParameters = (): string =>
@@ -188,3 +189,27 @@ it("skep validate names the cluster in the commands that a stack's warnings sugg
   const { err } = await withStack(compose, '', ', format: Compose');
   expect(err).toMatch(/skep forward (?!NAME)\S+ SERVICE PORT/);
 });
+
+const withComposeFile = (name: string, path: string): string =>
+  `{apiVersion: skep/v1alpha1, kind: ClusterSpec, metadata: {name: ${name}}, spec: {provider: simulated, managers: {count: 1}, stacks: [{name: shop, format: Compose, compose: [${path}]}]}}`;
+
+it('skep validate prints a warning once for the clusters that share it', async () => {
+  const { dir, run, stderr } = await createCliHarness({ env: { PATH: process.env.PATH } });
+  await put(dir, 'clusters/shop/compose.yaml', 'services: {web: {image: "web:1", user: $UNSET}}');
+  for (const name of ['a', 'b', 'c'])
+    await put(dir, `clusters/${name}.yaml`, withComposeFile(name, 'shop/compose.yaml'));
+  expect(await run('validate')).toBe(0);
+  expect(stderr.text().match(/unset variables|also in 2 other clusters|^a, b, c: .*1 manager/gm)).toHaveLength(3);
+});
+
+it.each(['../shop/compose.yaml', 'link/compose.yaml'])(
+  'skep validate only refuses the outside file %s',
+  async (path) => {
+    const { dir, run, stderr } = await createCliHarness();
+    await put(dir, 'shop/compose.yaml', 'services: {web: {image: "web:1"}}');
+    await put(dir, 'clusters/a.yaml', withComposeFile('a', path));
+    await symlink(join(dir, 'shop'), join(dir, 'clusters/link'));
+    expect(await run('validate')).toBe(2);
+    expect(stderr.text()).not.toMatch(/has no effect|uses its target/);
+  },
+);

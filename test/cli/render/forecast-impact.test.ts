@@ -149,14 +149,35 @@ describe('the impact of a step', () => {
     expect(lines).toContain('* about 2m41s in total, estimated from earlier steps in this cluster');
   });
 
+  it('prints equal changes once, and names the unchanged clusters in one line', () => {
+    const specChanges = [{ sign: '~', subject: 'engine.version', change: '28.5 → 29.8' }] as const;
+    const changed = ['a', 'b', 'c'].map((name) => ({ ...planned([[drain({})]]), name, specChanges }));
+    const plans = [
+      ...['x', 'y'].map((name) => ({ ...planned([]), name })),
+      ...changed.map((plan) => (plan.name === 'c' ? { ...plan, warnings: ['only here'] } : plan)),
+    ];
+    const lines = planMarkdown(plans).filter((line) => /^(####|~|\*\*|As)/.test(line));
+    expect(lines).toEqual([
+      '#### 3 clusters: `a`, `b`, `c`',
+      '~ engine.version  28.5 → 29.8',
+      '**For `a`, `b`:**',
+      '**For `c`:**',
+      '**Warning:** `only here`',
+      expect.stringMatching(/^As declared: `x`, `y` \(observed /),
+    ]);
+  });
+
   it.each([
     [30, 18, '### skep plan', '`web-29`', '<details>'],
     [60, 80, 'the steps are omitted', '`web-59`', 'Forecast: 80 batches'],
-    [500, 1, 'each cluster is shown as one line', '* `web-499`', ': 0 to create, 1 to change'],
-    [2_000, 1, 'only cluster names are listed', '`web-0`, `web-1`', '`web-1999`'],
+    [2_000, 1, 'only the totals', '* `web-0`, `web-1`', '`web-1999`: 0 to create, 1 to change'],
   ])('fits in a pull request comment: %s clusters with %s batches, %s', (clusters, batches, ...said) => {
     const forecast = Array.from({ length: batches }, (_, i) => [drain({ blinks: [`service-${i}`] })]);
-    const plans = Array.from({ length: clusters }, (_, i) => ({ ...planned(forecast), name: `web-${i}` }));
+    const plans = Array.from({ length: clusters }, (_, i) => ({
+      ...planned(forecast),
+      name: `web-${i}`,
+      warnings: [`${i}`],
+    }));
     const text = planMarkdown(plans).join('\n');
     expect(text.length).toBeLessThan(65_536);
     for (const words of said) expect(text).toContain(words);
@@ -186,6 +207,6 @@ describe('a time', () => {
     vi.stubEnv('TZ', 'Asia/Tokyo');
     onTestFinished(() => void vi.unstubAllEnvs());
     expect(dayAndTime(at)).toBe('2026-11-22 08:02:11 UTC+09:00');
-    expect(planMarkdown([{ ...planned([]), observedAt: at }]).at(-1)).toContain('observed 2026-11-21 23:02:11 UTC.');
+    expect(planMarkdown([{ ...planned([]), observedAt: at }]).at(-1)).toContain('observed 2026-11-21 23:02:11 UTC');
   });
 });

@@ -76,9 +76,9 @@ async function followIntoFileSet() {
   return { dir, origin, first, read, release, addRelease, ...(await follow(fileSetTarget({ ...options, env }))) };
 }
 
-function openCheckout(dir: string, url: string, env: Record<string, string | undefined>) {
+function openCheckout(dir: string, url: string, env: Record<string, string | undefined>, specs = 'clusters') {
   const checkout = join(dir, 'repository');
-  const paths = { specs: join(checkout, 'clusters'), status: join(dir, 'status'), state: join(dir, 'state') };
+  const paths = { specs: join(checkout, specs), status: join(dir, 'status'), state: join(dir, 'state') };
   return checkoutTarget({
     git: { url, branch: undefined, checkout },
     paths,
@@ -209,7 +209,7 @@ describe.each([
       await put(dir, 'status/prod.json', text);
       expect([await poll(), origin.git('show', 'skep-status:prod.json')]).toEqual(['', text]);
     }
-    expect(origin.git('ls-tree', '--name-only', 'skep-status')).toBe('prod.json');
+    expect(origin.git('ls-tree', '--name-only', 'skep-status')).toBe('_publishers.json\nprod.json');
     expect(origin.git('rev-list', '--count', 'skep-status')).toBe('1');
   });
 });
@@ -231,8 +231,30 @@ describe('a file set that follows git', () => {
     await put(dir, 'status/prod.json', '2');
     expect([await poll(), origin.git('ls-tree', '--name-only', 'skep-status')]).toEqual([
       '',
-      'prod.json\nstaging.json',
+      '_publishers.json\nprod.json\nstaging.json',
     ]);
+  });
+});
+
+describe('two controllers that follow their own directories', () => {
+  it('share the status branch, and each removes only its own files', async () => {
+    const { dir, origin, env } = await setUp();
+    await put(origin.directory, 'package.json', '{}');
+    await origin.commit({ 'eu/a.yaml': specOf('a'), 'us/b.yaml': specOf('b') });
+    origin.git('branch', 'skep-status');
+    async function start(region: string, name: string, ...files: readonly string[]) {
+      for (const file of files) await put(dir, `${name}/status/${file}`, file);
+      return follow(await openCheckout(join(dir, name), origin.url, env, `clusters/${region}`));
+    }
+    const published = () => origin.git('ls-tree', '--name-only', 'skep-status').split('\n').slice(1);
+    const eu = await start('eu', 'eu', 'a.json', 'old.json', 'index.json');
+    expect(published()).toEqual(['a.json', 'index.json', 'old.json']);
+    const us = await start('us', 'us', 'b.json', 'index.json');
+    const commit = origin.git('rev-parse', 'skep-status');
+    for (const { poll } of [eu, us]) expect(await poll()).toBe('');
+    expect([published(), origin.git('rev-parse', 'skep-status')]).toEqual([['a.json', 'b.json', 'old.json'], commit]);
+    await start('eu', 'standby', 'a.json', 'index.json');
+    expect(published()).toEqual(['a.json', 'b.json']);
   });
 });
 

@@ -99,7 +99,7 @@ export async function checkoutTarget(options: CheckoutOptions): Promise<GitTarge
         const names = (await readdir(paths.status)).filter((name) => /^[^_.].*\.json$/.test(name));
         await clone.publishStatus(
           names.map((name) => join(paths.status, name)),
-          true,
+          `${branch}:${source.path}`,
         );
       },
     };

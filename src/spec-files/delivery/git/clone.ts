@@ -3,10 +3,13 @@ import { mkdir, readFile, realpath, rm } from 'node:fs/promises';
 import { basename, join, relative } from 'node:path';
 import type { Caller } from '../../../base/caller.ts';
 import { runGit } from '../../../base/git.ts';
+import { parseJson } from '../../../base/parse-json.ts';
 import type { GitSource } from '../../../model/installed/routes.ts';
+import { PUBLISHERS_FILE, publishersSchema } from '../../../model/status/status-branch.ts';
 import { encodeFile } from '../cluster-files.ts';
 import { causeIn, diagnose, GitProblem, type Remedies } from './failure.ts';
 import { assertUnfiltered, CHECK_FILTERS, parseFilters } from './filters.ts';
+import { nextStatusTree } from './status-tree.ts';
 
 /** Pipelines without access to the controller read the status files from this branch, if the repository has it. */
 const STATUS_BRANCH = 'refs/heads/skep-status';
@@ -43,10 +46,10 @@ export interface GitClone {
   /** Removes the cache, which a killed git or a full disk may have damaged. */
   discard(): Promise<void>;
   /**
-   * Replaces these files on the status branch.
-   * @param isComplete removes all other files. Otherwise those of other controllers are retained.
+   * Replaces this controller's files on the status branch with these, and retains those of other controllers.
+   * @param id identifies the controller: see `publishersSchema`
    */
-  publishStatus(files: readonly string[], isComplete: boolean): Promise<void>;
+  publishStatus(files: readonly string[], id: string): Promise<void>;
 }
 
 export function createGitClone(options: GitCloneOptions): GitClone {
@@ -76,6 +79,12 @@ export function createGitClone(options: GitCloneOptions): GitClone {
   const depth = options.gitDir ? [] : ['--depth=1'];
   const fetchRef = (ref: string, local: string) =>
     git(['fetch', '--quiet', '--no-tags', '--no-recurse-submodules', ...depth, '--', source.url, `+${ref}:${local}`]);
+
+  /** The files at the root of a commit, with their blobs. */
+  async function filesOf(ref: string): Promise<ReadonlyMap<string, string>> {
+    const entries = (await git(['ls-tree', '-z', ref])).matchAll(/\d+ blob (\w+)\t([^\0]+)/g);
+    return new Map([...entries].map(([, blob = '', name = '']) => [name, blob]));
+  }
 
   async function discard(): Promise<void> {
     for (const path of [index, `${index}.lock`, tree]) await rm(path, { recursive: true, force: true });
@@ -123,19 +132,26 @@ export function createGitClone(options: GitCloneOptions): GitClone {
       return found;
     },
 
-    async publishStatus(files, isComplete) {
+    async publishStatus(files, id) {
       const existing = files.filter((file) => existsSync(file));
       if (existing.length === 0 || (await git(['ls-remote', '--', source.url, STATUS_BRANCH])) === '') return;
       await fetchRef(STATUS_BRANCH, STATUS_REF);
-      const names = existing.map((file) => basename(file));
-      const blobs = (await git(['hash-object', '-w', '--no-filters', '--stdin-paths'], existing.join('\n'))).split(
-        '\n',
+      const blobs = await git(['hash-object', '-w', '--no-filters', '--stdin-paths'], existing.join('\n'));
+      const own = new Map(blobs.split('\n').map((blob, i) => [basename(existing[i] ?? ''), blob]));
+      const published = await filesOf(STATUS_REF);
+      const blob = published.get(PUBLISHERS_FILE);
+      const next = nextStatusTree({
+        own,
+        publisher: { id, specs: source.path },
+        published,
+        publishers: (blob && parseJson(publishersSchema, await git(['cat-file', 'blob', blob]))) || {},
+        sourceFiles: [...(await filesOf(SOURCE_REF)).keys()],
+      });
+      const publishers = await git(['hash-object', '-w', '--stdin'], `${JSON.stringify(next.publishers, null, 2)}\n`);
+      const entries = [...next.files, [PUBLISHERS_FILE, publishers]].map(
+        ([name, hash]) => `100644 blob ${hash}\t${name}\n`,
       );
-      const own = names.map((name, i) => `100644 blob ${blobs[i]}\t${name}`);
-      const others = (isComplete ? [] : (await git(['ls-tree', STATUS_REF])).split('\n')).filter(
-        (line) => /\t[^_].*\.json$/.test(line) && !names.some((name) => line.endsWith(`\t${name}`)),
-      );
-      const root = await git(['mktree'], `${[...others, ...own].join('\n')}\n`);
+      const root = await git(['mktree'], entries.join(''));
       const [previous, previousRoot] = (await git(['rev-parse', STATUS_REF, `${STATUS_REF}^{tree}`])).split('\n');
       if (root === previousRoot) return;
       // One commit without a parent, so that the branch does not grow.

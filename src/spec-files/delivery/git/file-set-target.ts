@@ -69,7 +69,7 @@ export function fileSetTarget(options: FileSetTargetOptions): GitTarget {
         }
         return publish({ layer: 'git', files, commit: hash, by: author, base: git?.digest ?? null });
       },
-      publishStatus: () => clone.publishStatus([join(options.status, `${cluster}.json`)], false),
+      publishStatus: () => clone.publishStatus([join(options.status, `${cluster}.json`)], cluster),
     };
   };
 }
