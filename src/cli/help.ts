@@ -1,4 +1,5 @@
 import type { Command, Help } from 'commander';
+import { badInput } from '../base/exit.ts';
 import { wrap } from '../report/wrap.ts';
 
 /** Every command with its one-line summary, grouped by task. A test fails if a command is missing. */
@@ -82,6 +83,18 @@ const COMMON = new Set(
     ' ',
   ),
 );
+
+/** Commands of kubectl, and those that do their job here. Their spelling suggests no command, or a wrong one. */
+const EQUIVALENTS = new Map([
+  ['get', 'status, ls or ps'],
+  ['describe', 'explain'],
+  ['diff', 'plan'],
+]);
+
+export function assertNoForeignCommand(name = ''): void {
+  const equivalent = EQUIVALENTS.get(name);
+  if (equivalent) throw badInput(`error: unknown command '${name}'\n(Did you mean ${equivalent}?)`);
+}
 
 const NAME_WIDTH = 20;
 

@@ -55,7 +55,7 @@ import { addWait } from './commands/wait.ts';
 import { addWeb } from './commands/web.ts';
 import type { CliContext } from './context.ts';
 import { withFirstStep } from './first-step.ts';
-import { allCommandsHelp, commonHelp } from './help.ts';
+import { allCommandsHelp, assertNoForeignCommand, commonHelp } from './help.ts';
 import { withDefaultCluster } from './names/default-cluster.ts';
 import { createProgram, exitCodeHelp, exitCodeOf } from './program.ts';
 import { registerIn } from './registration.ts';
@@ -156,6 +156,7 @@ export async function runCli(argv: readonly string[], unguarded: CliContext): Pr
       print(context, await complete(argv.slice(1), program, context));
       return EXIT.success;
     }
+    assertNoForeignCommand(argv[0]);
     fullArgv = await withDefaultCluster(argv, program, context);
     await program.parseAsync(separateCommand(fullArgv, program), { from: 'user' });
     return exitCode;

@@ -6,6 +6,7 @@ import { imageHiderOf } from '../model/linked-images.ts';
 import type { Observed } from '../model/observed.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { StackState } from '../model/stack.ts';
+import { healthProblemsOf } from '../model/status/health.ts';
 import { parseConvergence } from '../model/status/history-change.ts';
 import { pendingDeletionMessage } from '../model/status/pending-deletion.ts';
 import type { StatusFile } from '../model/status/status.ts';
@@ -71,8 +72,12 @@ export function emitReconcileEvents(
   const isNewProblem = results.every((entry) => entry.result.ok) && lastProblem !== before?.status.lastProblem;
   if (lastProblem && isNewProblem && !isElectionAfterDemotion(before, after))
     sink.emit('SKP304', { what: lastProblem });
-  // A forecast that only became shorter is not worth an event.
-  if (after.status.plan && !before?.status.plan) {
+  // A forecast that only became shorter is not worth an event, nor is one that continues after a wait.
+  const isContinued =
+    before?.status.conditions.some(({ type }) => type === 'Reconciling') &&
+    before.status.phase === after.status.phase &&
+    before.status.observedSpecHash === after.status.observedSpecHash;
+  if (after.status.plan && !before?.status.plan && !isContinued) {
     const { road, digest } = after.status.plan;
     sink.emit('SKP201', { what: `${road.length} step${road.length === 1 ? '' : 's'}`, digest });
   }
@@ -89,8 +94,11 @@ export function emitReconcileEvents(
   for (const { reason, what: description } of holdsOnlyIn(before, after))
     sink.emit('SKP204', { what: `${reason}: ${description}` });
   if (after.status.phase !== before?.status.phase) {
+    // The phase describes only the nodes.
+    const hasProblem = after.status.phase === 'Ready' && healthProblemsOf(after.status).length > 0;
+    const message = `${hasProblem ? 'the nodes are ready, but ' : ''}${untimedMessageOf(after.status)}`;
     sink.emit('SKP202', {
-      what: `${before ? phaseLabelOf(before.status) : 'nothing'} → ${phaseLabelOf(after.status)}: ${untimedMessageOf(after.status)}`,
+      what: `${before ? phaseLabelOf(before.status) : 'nothing'} → ${phaseLabelOf(after.status)}: ${message}`,
     });
   }
   const finished = after.status.history.at(-1);

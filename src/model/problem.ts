@@ -101,7 +101,8 @@ export function describeProblem(problem: Problem): string {
     case 'unreachable':
       return `${problem.what} ${problem.isAnswer ? 'returned an error' : 'is unreachable'}: ${problem.detail}`;
     case 'no-leader':
-      return `the swarm has no leader: ${problem.detail}`;
+      // Docker's own message only repeats this.
+      return `the swarm has no leader${problem.detail === 'The swarm does not have a leader.' ? '' : `: ${problem.detail}`}`;
     case 'unreadable':
       return `${problem.what} cannot be read: ${problem.detail}`;
     case 'refused':

@@ -1,6 +1,7 @@
 import { ON_CONTROLLER_HOST, SKEP } from '../model/commands.ts';
 import { describeSourceCommit } from '../model/image-names.ts';
 import { risksOf } from '../model/rollback-risks.ts';
+import { isShippedImage } from '../model/shipped-images.ts';
 import type { RollbackTarget } from '../model/status/rollback-status.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
 import { withdrawnServicesOf } from '../model/status/withdrawn-services.ts';
@@ -40,13 +41,15 @@ export function riskClauseOf({ rollbackTargets: [target] = [] }: StackStatus): s
 }
 
 /** The warning that reverting the files would run an old version of a job, if it would. */
-function revertWarnings({ lastHealthy }: StackStatus): readonly string[] {
-  const jobs = lastHealthy?.changedJobs?.join(', ');
-  return jobs
-    ? [
-        `Reverting the files would run the old version of ${jobs} again. To avoid that, restore its current definition before you push the revert, or correct that definition if the job failed.`,
-      ]
-    : [];
+function revertWarnings({ lastHealthy, services = [] }: StackStatus): readonly string[] {
+  const { changedJobs = [] } = lastHealthy ?? {};
+  if (changedJobs.length === 0) return [];
+  // The definition of a built job does not name its version.
+  const isBuilt = services.some(({ name, image = '' }) => changedJobs.includes(name) && isShippedImage(image));
+  const advice = isBuilt
+    ? 'If that job has migrated the database, keep those migrations when you revert the code.'
+    : 'To avoid that, restore its current definition before you push the revert, or correct that definition if the job failed.';
+  return [`Reverting the files would run the old version of ${changedJobs.join(', ')} again. ${advice}`];
 }
 
 /** The warning that reverting these commits would also change other stacks, if they were deployed there too. */

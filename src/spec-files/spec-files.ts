@@ -85,7 +85,7 @@ export async function readSpecsOrCluster(
 
 /** The user is either new to skep or in the wrong directory. */
 const noSpecsMessage = (specs: string): string =>
-  `no cluster is declared here: ${specs} does not exist. ${SKEP.init('root@SERVER')} sets one up on your own server; ${SKEP.runDemo()} creates a demo cluster`;
+  `no cluster is declared here: ${specs} does not exist. ${SKEP.init('root@SERVER')} sets one up on your own server; ${SKEP.runDemo()} creates a demo cluster. To use the cluster of another repository, see docs/guides/several-applications.md`;
 
 /** Compose files contain no cluster specs, which is not an error. */
 const isEmpty = ({ path, documents, errors }: SpecFile): boolean =>

@@ -272,3 +272,9 @@ describe("the short name of another project's service", () => {
     expect(stderr.text()).toContain('use its full name: other_mail');
   });
 });
+
+it('skep status names the cluster of a stack, whose status it then shows', async () => {
+  const { type } = await aLaptop('shop');
+  expect(await type('status shop')).toMatchObject(refusal('run: skep status prod'));
+  expect((await type('status prod')).code).toBe(0);
+});

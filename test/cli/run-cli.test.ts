@@ -261,3 +261,14 @@ describe('skep explain', () => {
     `);
   });
 });
+
+it.each([
+  ['get clusters', 'Did you mean status, ls or ps?'],
+  ['describe prod', 'Did you mean explain?'],
+  ['diff', 'Did you mean plan?'],
+  ['run web rake db:migrate', 'skep exec CLUSTER SERVICE -- COMMAND'],
+  ['run --rm web sh', 'skep exec CLUSTER SERVICE -- COMMAND'],
+])('skep %s names the command that does this', async (line, advice) => {
+  const { run, stderr } = await createCliHarness();
+  expect([await run(...line.split(' ')), stderr.text()]).toEqual([2, expect.stringContaining(advice)]);
+});

@@ -25,7 +25,7 @@ it('creating a machine is retried until the cloud has capacity, with no other ac
   async function reconcileFor(ms: number): Promise<void> {
     for (const end = sim.clock.now() + ms; sim.clock.now() < end; ) {
       const { nextMs } = await sim.pass();
-      told.add(sim.status().status.because.replace(/; not Ready since.*/, ''));
+      told.add(sim.status().status.because.replace(/; (not Ready|in progress) since.*/, ''));
       await sim.clock.step(nextMs ?? 20_000);
     }
   }

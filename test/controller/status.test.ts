@@ -255,7 +255,7 @@ it('the status stays the same across observations while a machine boots', async 
     said.push(sim.status().status.because);
     await sim.clock.step(nextMs ?? 1_000);
   }
-  expect(said.at(-1)).toMatch(/ is booting.*; next check in a moment\.$/);
+  expect(said.at(-1)).toMatch(/ is booting.*; in progress since [^;]+UTC\.$/);
 });
 
 describe('metadata.generation', () => {

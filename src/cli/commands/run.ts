@@ -2,6 +2,7 @@ import { join, resolve, sep } from 'node:path';
 import { Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
 import { ownerToRunAs } from '../../controller/store/owner.ts';
+import { SKEP } from '../../model/commands.ts';
 import { type FollowedBranch, LOG_LEVELS, type LogLevel, type RunOptions } from '../../model/run-options.ts';
 import type { WebAddress } from '../../model/web-address.ts';
 import { type AddCommand, print } from '../command.ts';
@@ -98,6 +99,12 @@ export const addRun: AddCommand = ({ register, context, action }) => {
       'with --git: the clone that skep maintains (SKEP_CHECKOUT, default ./repository). --specs then defaults to its directory clusters',
     )
     .option('--demo', 'write demo.yaml when the specs directory is empty, and show the clusters while skep runs');
+  // Compose and Dokku run a one-off command under this name.
+  const advice = `This command starts the controller. To run a program in a service: ${SKEP.exec('CLUSTER', 'SERVICE', 'COMMAND')}\n`;
+  command.configureOutput({
+    ...command.configureOutput(),
+    outputError: (text, write) => write(/too many arguments|'--rm'/.test(text) ? text + advice : text),
+  });
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (flags: Flags) => {
       const options = await runOptions(flags, context);

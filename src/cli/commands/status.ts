@@ -41,6 +41,8 @@ export const addStatus: AddCommand = ({ register, context, action }) => {
         return watchStatus({ statusDir: status, name: name ?? null, all, isControllerUnknown }, context);
       }
       const fleet = await readFleet(status);
+      if (name !== undefined && fleet.clusters.every(({ metadata }) => metadata.name !== name))
+        await (await import('../names/stack-for-cluster.ts')).assertNotAStack(name, fleet, paths.specs);
       const shown = name === undefined ? fleet : filterToCluster(fleet, name, paths);
       await printFleet(shown, flags, { name: name ?? null, statusDir: status }, context);
       if (flags.output === 'tree' || flags.output === 'wide')

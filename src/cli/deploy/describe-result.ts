@@ -17,7 +17,11 @@ import { stoppedSitesOf } from './describe-stops.ts';
 import { describeServiceResults, type ServiceResult } from './service-results.ts';
 
 /** The last lines of a successful `skep deploy`. */
-export async function describeResult(plan: DeployPlan, services: readonly ServiceResult[]): Promise<readonly string[]> {
+export async function describeResult(
+  plan: DeployPlan,
+  services: readonly ServiceResult[],
+  notes: readonly string[] = [],
+): Promise<readonly string[]> {
   const { request, paths, project, ports } = plan;
   const { status } = (await readStatus(paths.status, request.cluster)) ?? {};
   const { endpoints = [], routes = [], stacks = [] } = status ?? {};
@@ -47,6 +51,7 @@ export async function describeResult(plan: DeployPlan, services: readonly Servic
     `${isUnchanged ? 'Nothing changed. ' : ''}Stack ${project.name} is running on ${request.cluster}${commit}.`,
     ...(isUnchanged ? [] : describeServiceResults(services)),
     ...[...(working ? [working] : []), ...stopped.values(), ...broken, ...own].map((endpoint) => `  ${endpoint}`),
+    ...notes,
     ...describeRenewal(plan, status),
     ...(isUnchanged ? describeKeptTags(plan) : []),
     ...describeUnbuilt(plan),

@@ -12,6 +12,7 @@ import { describeSecretResults, describeUnsentParts } from './describe-release.t
 import { describeResult } from './describe-result.ts';
 import { reportFailure } from './report-failure.ts';
 import { serviceResultsOf } from './service-results.ts';
+import { readSlowStarts } from './slow-starts.ts';
 
 /** Waits for the controller. Returns whether the stack is deployed. */
 export async function reportOutcome(
@@ -26,12 +27,15 @@ export async function reportOutcome(
   annotateDifferences(describeUnsentParts(plan).map(redactor.redactCredentials), cli);
   if (!(await deliverFiles(plan, cli))) return false;
   const findReplacement = published ? () => whyReplaced(plan, published, store) : undefined;
+  const startedAt = cli.clock.monotonic();
   const { result, file } = await awaitStack(plan, { timeoutMs, findReplacement }, cli);
   const services = serviceResultsOf(plan, preview, file);
   const isDeployed = result.kind === 'done';
   await reportPorts(plan, isDeployed, context);
-  if (isDeployed) context.print(await describeResult(plan, services));
-  else {
+  if (isDeployed) {
+    const slowStarts = await readSlowStarts(plan, services, cli.clock.monotonic() - startedAt, cli);
+    context.print(await describeResult(plan, services, slowStarts));
+  } else {
     context.warn([...missingEnvWarnings(plan).map((warning) => `Warning: ${warning}`), ...describeSecretResults(plan)]);
     await reportFailure(plan, { result, file, services, timeoutMs }, redactor, cli);
   }

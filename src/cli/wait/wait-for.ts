@@ -3,6 +3,7 @@ import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import { headlineProblemOf } from '../../model/status/health.ts';
 import { describeScheduled } from '../../model/status/scheduled-changes.ts';
+import { withFirstCause } from '../../model/status/service-causes.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { evaluateStability, INITIAL_STABILITY } from '../../operations/wait/evaluate-stability.ts';
 import {
@@ -52,6 +53,8 @@ export interface WaitOutcome {
 const POLL_MS = 250;
 /** A routine release ends within this time. Until then, each poll fetches a mirrored status, instead of reading one that is up to a second old. */
 const EAGER_FETCH_MS = 30_000;
+/** A rollout has many steps that end sooner, such as the election after a manager's demotion. They get no line. */
+const BRIEF_STEP_MS = 2_000;
 /** Used once the target has been met, since it may have to hold for a day. */
 const STABLE_POLL_MS = 5_000;
 /** Each search for a replacement downloads the controller's files. */
@@ -73,10 +76,24 @@ export async function waitFor(options: WaitOptions, context: CliContext): Promis
   }
   if (result.kind === 'failed') {
     const outcome = wasHealthy ? `did not stay ${target.for}` : `will not be ${target.for} without intervention`;
-    report(`${outcome}: ${result.reason}`);
+    const [reason, ...more] = describeFailure(result, file);
+    report(`${outcome}: ${reason}`);
+    for (const line of more) printStderr(context, `  ${printable(line)}`);
   } else if (!context.signal.aborted)
     report(`not ${target.for} after ${describeDuration(timeoutMs)}: ${result.reason}`);
   return EXIT.failure;
+}
+
+/** For a failed stack: its cause first, and then each fact and each next step in a line of its own. */
+function describeFailure({ reason, stack: name }: Extract<WaitResult, { kind: 'failed' }>, file: StatusFile | null) {
+  const stack = file?.status.stacks?.find((one) => one.name === name);
+  if (!file || !stack?.cause || !['Failed', 'RolledBack', 'Held'].includes(stack.state)) return [reason];
+  const { cause, details = [], nextSteps = [] } = stack;
+  return [
+    `stack ${name}: ${withFirstCause(file.status, { ...stack, because: cause })}`,
+    ...details.map((detail) => `Note: ${detail}`),
+    ...nextSteps.map(({ text }, index) => `${index === 0 ? 'Next: ' : '      '}${text}`),
+  ];
 }
 
 export const printTimed = (subject: string, text: string, context: CliContext): void =>
@@ -92,7 +109,7 @@ export async function pollTarget(
   let target = first;
   let remainingMs = timeoutMs;
   let stability = INITIAL_STABILITY;
-  const shouldPrint = createProgressFilter(quietMs);
+  const shouldPrint = quietMs > 0 ? createProgressFilter(quietMs) : createProgressFilter(BRIEF_STEP_MS, true);
   const startedAt = clock.monotonic();
   let askedAt = startedAt;
   for (let polls = 0; ; polls++) {

@@ -82,13 +82,19 @@ export function messagesOf(
 ): Pick<ClusterStatus, 'because' | 'summary'> {
   if (verdict.ready) return { because: `${withCaveats(verdict.message, notices)}.` };
   const since = formatUtcTime(fromIsoTime(readyCondition(verdict, input).lastTransitionTime));
-  const because = `${verdict.message}; not Ready since ${since}; next check ${describeNextReconcile(input)}.`;
+  const isPlanned = verdict.reconciling && ['Creating', 'Updating', 'Deleting'].includes(verdict.phase);
+  const next = isDueSoon(input) ? '' : `; next check ${describeNextReconcile(input)}`;
+  const because = `${verdict.message}; ${isPlanned ? 'in progress' : 'not Ready'} since ${since}${next}.`;
   return { because, summary: verdict.message };
 }
 
-export function describeNextReconcile({ nextReconcileAt, observed }: StatusInput): string {
+const isDueSoon = ({ nextReconcileAt, observed }: StatusInput): boolean =>
+  nextReconcileAt !== null && nextReconcileAt - observed.now <= SOON_MS;
+
+export function describeNextReconcile(input: StatusInput): string {
+  const { nextReconcileAt } = input;
   if (nextReconcileAt === null) return 'when something changes';
-  return nextReconcileAt - observed.now <= SOON_MS ? 'in a moment' : `at ${formatUtcTime(nextReconcileAt)}`;
+  return isDueSoon(input) ? 'in a moment' : `at ${formatUtcTime(nextReconcileAt)}`;
 }
 
 function readyCondition({ ready, reason, message }: ClusterVerdict, input: StatusInput): Condition {

@@ -81,6 +81,8 @@ export type EngineRestart = 'before' | 'during' | 'after';
 export interface ContainerState {
   readonly oomKilled: boolean;
   readonly unhealthy: boolean;
+  /** Present only if the container passes its health check, or did when it stopped. */
+  readonly isHealthy?: true;
   /** The output of the last failed health check. Like logs, it may contain secrets. */
   readonly healthCheckOutput: string | null;
 }

@@ -155,9 +155,9 @@ async function trackedDirectoriesOf(
   return [...new Set(fixtures.map(({ source }) => source))];
 }
 
-/** Files that exist only because git cannot track an empty directory. */
+/** Files that exist only because git cannot track an empty directory. `filesIn` already omits `.gitkeep`. */
 function hasOnlyPlaceholders(path: string, read: ReadEntry): boolean {
-  return filesIn(path, read)?.every((file) => /^\.(git)?(keep|ignore)$/.test(basename(file))) ?? false;
+  return filesIn(path, read)?.every((file) => /^\.(keep|placeholder|empty)$/.test(basename(file))) ?? false;
 }
 
 const isStoreImage = (image: string): boolean =>

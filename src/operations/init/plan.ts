@@ -202,7 +202,7 @@ function ownershipProblems({ name, located, owner, manager }: InitFacts): readon
   return [
     record.owner === owner
       ? `${manager.name} belongs to the cluster ${record.cluster}: pass --name ${record.cluster}`
-      : `${manager.name} belongs to the cluster ${record.cluster}, whose spec is in another directory or on another computer: run this command there`,
+      : `${manager.name} belongs to the cluster ${record.cluster}, whose spec is in another directory or on another computer: to deploy this project to it, copy that spec here (docs/guides/several-applications.md), and to change its servers, run this command there`,
   ];
 }
 

@@ -176,7 +176,9 @@ export async function readStartingOutput(
   if (!task?.node || !task.containerId) return null;
   const container = { node: task.node, containerId: task.containerId };
   const state = await access.services.containerState(clusterOf(access), container, signal);
-  return state.ok && state.value.healthCheckOutput ? printable(state.value.healthCheckOutput) : null;
+  // Every task fails some probes before it listens. If it passed later, they say nothing about the failure.
+  const output = state.ok && !state.value.isHealthy && state.value.healthCheckOutput;
+  return output ? printable(output) : null;
 }
 
 /** The last lines. If the hinted line is older, half of the excerpt starts there. */

@@ -128,6 +128,7 @@ export function createEngineServices(
         return {
           oomKilled: State.OOMKilled === true,
           unhealthy: healthCheckResultOf(inspected) === 'unhealthy',
+          ...(healthCheckResultOf(inspected) === 'healthy' && { isHealthy: true as const }),
           healthCheckOutput: failed ? oneLine(failed.Output) || `no output, exit code ${failed.ExitCode}` : null,
         };
       }),

@@ -99,7 +99,11 @@ export function planReleasedEdit(
   refuseBareVersion(image, running === undefined || isShippedImage(running) ? `registry.example.com/${key}` : running);
   const change = { path: `spec.stacks[${stacks.indexOf(entry)}].built.${key}`, value: image };
   const before = running === undefined ? 'the image of its release' : describeImage(running, status?.imageLabels);
-  const note = 'The next release that builds replaces this image with the one that the project builds or names.';
+  const probes =
+    (entry.edition ?? 1) >= 2
+      ? " Until then, any start period that skep supplied stays, and overrides this image's own."
+      : '';
+  const note = `The next release that builds replaces this image with the one that the project builds or names.${probes}`;
   return { ...edit, before, note, file: { path: file.path, text: changeText(file.text, cluster, [change]).text } };
 }
 

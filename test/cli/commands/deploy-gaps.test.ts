@@ -80,3 +80,27 @@ it('the plan announces the downtime of a move to a network with a new name', asy
   expect(output).toContain('web: downtime in this release');
   expect(output).not.toContain('no downtime');
 });
+
+it.each([
+  ['curl -f http://localhost/', true],
+  ['nc -z 127.0.0.1 8000', true],
+  ['python manage.py check', false],
+  ['curl -f http://localhost/ || exit 0', false],
+])('with the health check %s, the plan promises no downtime: %s', async (test, isPromised) => {
+  const web = { image: 'web:1', ports: ['8000:80'], healthcheck: { test }, deploy: { replicas: 2 } };
+  const output = await (await aBuiltProject({ web })).run('--yes');
+  expect([output.includes('no downtime'), output.includes('passes before it listens')]).toEqual([
+    isPromised,
+    !isPromised,
+  ]);
+});
+
+it('the plan gives no advice about the releases of a service that only sleeps', async () => {
+  const { run } = await aBuiltProject({
+    db: { image: 'postgres:17', volumes: ['data:/var/lib/postgresql/data'] },
+    migrate: { image: 'web:1', deploy: { mode: 'replicated-job' } },
+    worker: { image: 'web:1' },
+    shell: { image: 'web:1', entrypoint: ['sleep', 'infinity'] },
+  });
+  expect(await run('--yes')).toMatch(/^ {2}worker: .*add migrate to its depends_on/m);
+});

@@ -216,7 +216,7 @@ describe('a first skep deploy', () => {
     const { harness, spec } = await aShop({
       'compose.yaml': 'services: {db: {image: "postgres:17", volumes: ["./pg:/var/lib/postgresql/data"]}}',
       'pg/.gitignore': '*\n!.gitignore\n',
-      'pg/backups/.gitkeep': '',
+      'pg/backups/.keep': '',
     });
     expect(await harness.run('deploy', 'prod', 'shop', '--yes')).toBe(WRITTEN);
     expect(spec().stacks[0].data).toEqual(['./pg']);

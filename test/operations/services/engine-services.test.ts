@@ -6,7 +6,10 @@ import { systemClock } from '../../../src/base/clock.ts';
 import { ok } from '../../../src/base/result.ts';
 import { redactTaskError } from '../../../src/docker/redact-values.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
+import { readStartingOutput } from '../../../src/operations/services/logs.ts';
 import { createEngineServices } from '../../../src/providers/swarm/engine-services.ts';
+import { aStatus } from '../../cli/support/status-builder.ts';
+import { aTask } from '../../model/service/support.ts';
 
 describe('the logs of a node', () => {
   it('are followed on only two connections, and read once for further followers', async () => {
@@ -44,9 +47,15 @@ describe("the output of a container's health check", () => {
   const killed = { ExitCode: 137, Output: '' };
 
   it.each([
-    ['omits a check that was killed with the container', [failed, killed], 'status 500'],
-    ['names the exit code if every check was killed', [killed, killed], 'no output, exit code 137'],
-  ])('%s', async (_, Log, healthCheckOutput) => {
+    ['omits a check that was killed with the container', [failed, killed], 'status 500', 'status 500'],
+    [
+      'names the exit code if every check was killed',
+      [killed, killed],
+      'no output, exit code 137',
+      'no output, exit code 137',
+    ],
+    ['is not in the report of a release if the check passed later', [failed, { ExitCode: 0 }], 'status 500', null],
+  ])('%s', async (_, Log, healthCheckOutput, reported) => {
     const container = JSON.stringify({ State: { Health: { Status: 'unhealthy', Log } } });
     const server = createServer((_, response) => response.end(container)).listen(0, '127.0.0.1');
     await once(server, 'listening');
@@ -59,6 +68,9 @@ describe("the output of a container's health check", () => {
     const ref = { node: 'w1', containerId: 'a' };
     const state = await services.containerState('demo' as ClusterName, ref, new AbortController().signal);
     expect(state).toMatchObject({ value: { healthCheckOutput } });
+    const access = { services, file: aStatus('demo'), clock: systemClock };
+    const tasks = [aTask(1, { state: 'starting' })];
+    expect(await readStartingOutput(access, { tasks, stack: null }, new AbortController().signal)).toBe(reported);
   });
 });
 
