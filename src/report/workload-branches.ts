@@ -2,7 +2,10 @@ import { groupedBy } from '../base/grouped-by.ts';
 import { formatByteSize } from '../model/bytes.ts';
 import { SKEP } from '../model/commands.ts';
 import { formatUtcTime } from '../model/iso-time.ts';
+import type { Observed } from '../model/observed.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
+import { LABEL } from '../model/swarm/labels.ts';
+import { readSwarmView } from '../model/swarm/read-swarm-view.ts';
 import { type Branch, branch } from './branch.ts';
 import { type ShownSite, shownSitesOf, siteBranches } from './sites.ts';
 import { ABOUT_FILES, stackBranch } from './stack-branch.ts';
@@ -39,12 +42,25 @@ export function workloadBranches({ metadata, status }: StatusFile, formatTime: F
   const remaining = <T>(parts: readonly T[] = []): T[] => parts.filter((part) => !summarized.has(part));
   return [
     ...stackBranches,
+    ...retainedStackBranches(status),
     ...(summarized.size > 0 ? [branch('·', 'details of healthy stacks:', SKEP.fullStatus(metadata.name), 'dim')] : []),
     ...[...shared].map(([text, names]) => branch('·', `stacks ${nameList(names)}:`, text)),
     ...siteBranches(remaining(sites)),
     ...jobBranches(remaining(status.jobs), formatTime),
     ...backupBranches(remaining(status.backups), formatTime),
   ];
+}
+
+/** The stacks that skep has deployed, and that keep running without an entry, as under `deletionPolicy: Retain`. */
+function retainedStackBranches({ services = [], stacks = [], observation }: ClusterStatus): Branch[] {
+  const unlisted = services.filter(({ stack }) => stack !== undefined && !stacks.some(({ name }) => name === stack));
+  const { swarm } = (observation ?? {}) as Partial<Observed>;
+  if (unlisted.length === 0 || !swarm?.ok || !swarm.value) return [];
+  const deployed = readSwarmView(swarm.value).services.filter(({ labels }) => LABEL.deployed in labels);
+  const retained = unlisted.filter(({ name }) => deployed.some((service) => service.name === name));
+  return [...groupedBy(retained, ({ stack }) => stack)].map(([stack, own]) =>
+    branch('·', `stack ${stack}`, `is no longer in the spec, but still has ${plural(own.length, 'service')}`),
+  );
 }
 
 /** Each notice that several stacks have, with their names. Equal positions in different projects' files are unrelated. */
