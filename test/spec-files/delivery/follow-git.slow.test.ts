@@ -253,6 +253,9 @@ describe('two controllers that follow their own directories', () => {
     const commit = origin.git('rev-parse', 'skep-status');
     for (const { poll } of [eu, us]) expect(await poll()).toBe('');
     expect([published(), origin.git('rev-parse', 'skep-status')]).toEqual([['a.json', 'b.json', 'old.json'], commit]);
+    await Promise.all([put(dir, 'eu/status/a.json', 'next'), put(dir, 'us/status/b.json', 'next')]);
+    expect(await Promise.all([eu.poll(), us.poll()])).toEqual(['', '']);
+    for (const file of ['a.json', 'b.json']) expect(origin.git('show', `skep-status:${file}`)).toBe('next');
     await start('eu', 'standby', 'a.json', 'index.json');
     expect(published()).toEqual(['a.json', 'b.json']);
   });

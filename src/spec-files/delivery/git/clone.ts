@@ -14,6 +14,8 @@ import { nextStatusTree } from './status-tree.ts';
 /** Pipelines without access to the controller read the status files from this branch, if the repository has it. */
 const STATUS_BRANCH = 'refs/heads/skep-status';
 const GIT_TIMEOUT_MS = 120_000;
+/** After these, the next poll tries again. */
+const MAX_PUBLISH_ATTEMPTS = 4;
 const SOURCE_REF = 'refs/skep/source';
 const STATUS_REF = 'refs/skep/status';
 
@@ -86,6 +88,40 @@ export function createGitClone(options: GitCloneOptions): GitClone {
     return new Map([...entries].map(([, blob = '', name = '']) => [name, blob]));
   }
 
+  /** False if another controller has pushed first. */
+  async function tryToPublish(existing: readonly string[], id: string): Promise<boolean> {
+    await fetchRef(STATUS_BRANCH, STATUS_REF);
+    const blobs = await git(['hash-object', '-w', '--no-filters', '--stdin-paths'], existing.join('\n'));
+    const own = new Map(blobs.split('\n').map((blob, i) => [basename(existing[i] ?? ''), blob]));
+    const published = await filesOf(STATUS_REF);
+    const blob = published.get(PUBLISHERS_FILE);
+    const next = nextStatusTree({
+      own,
+      publisher: { id, specs: source.path },
+      published,
+      publishers: (blob && parseJson(publishersSchema, await git(['cat-file', 'blob', blob]))) || {},
+      sourceFiles: [...(await filesOf(SOURCE_REF)).keys()],
+    });
+    const publishers = await git(['hash-object', '-w', '--stdin'], `${JSON.stringify(next.publishers, null, 2)}\n`);
+    const entries = [...next.files, [PUBLISHERS_FILE, publishers]].map(
+      ([name, hash]) => `100644 blob ${hash}\t${name}\n`,
+    );
+    const root = await git(['mktree'], entries.join(''));
+    const [previous, previousRoot] = (await git(['rev-parse', STATUS_REF, `${STATUS_REF}^{tree}`])).split('\n');
+    if (root === previousRoot) return true;
+    // One commit without a parent, so that the branch does not grow.
+    const commit = await git(['commit-tree', '-m', 'Status of the clusters', root]);
+    const lease = `--force-with-lease=${STATUS_BRANCH}:${previous}`;
+    const { code, stderr } = await run(['push', '--quiet', lease, '--', source.url, `${commit}:${STATUS_BRANCH}`]);
+    if (code === 0) return true;
+    // The remote reports a push that arrives during another one as a lock failure.
+    if (/stale info|cannot lock ref|incorrect old value/.test(stderr)) return false;
+    throw new GitProblem(
+      causeIn(stderr),
+      "give the controller's key write access to that branch, or delete the branch",
+    );
+  }
+
   async function discard(): Promise<void> {
     for (const path of [index, `${index}.lock`, tree]) await rm(path, { recursive: true, force: true });
   }
@@ -135,35 +171,8 @@ export function createGitClone(options: GitCloneOptions): GitClone {
     async publishStatus(files, id) {
       const existing = files.filter((file) => existsSync(file));
       if (existing.length === 0 || (await git(['ls-remote', '--', source.url, STATUS_BRANCH])) === '') return;
-      await fetchRef(STATUS_BRANCH, STATUS_REF);
-      const blobs = await git(['hash-object', '-w', '--no-filters', '--stdin-paths'], existing.join('\n'));
-      const own = new Map(blobs.split('\n').map((blob, i) => [basename(existing[i] ?? ''), blob]));
-      const published = await filesOf(STATUS_REF);
-      const blob = published.get(PUBLISHERS_FILE);
-      const next = nextStatusTree({
-        own,
-        publisher: { id, specs: source.path },
-        published,
-        publishers: (blob && parseJson(publishersSchema, await git(['cat-file', 'blob', blob]))) || {},
-        sourceFiles: [...(await filesOf(SOURCE_REF)).keys()],
-      });
-      const publishers = await git(['hash-object', '-w', '--stdin'], `${JSON.stringify(next.publishers, null, 2)}\n`);
-      const entries = [...next.files, [PUBLISHERS_FILE, publishers]].map(
-        ([name, hash]) => `100644 blob ${hash}\t${name}\n`,
-      );
-      const root = await git(['mktree'], entries.join(''));
-      const [previous, previousRoot] = (await git(['rev-parse', STATUS_REF, `${STATUS_REF}^{tree}`])).split('\n');
-      if (root === previousRoot) return;
-      // One commit without a parent, so that the branch does not grow.
-      const commit = await git(['commit-tree', '-m', 'Status of the clusters', root]);
-      const lease = `--force-with-lease=${STATUS_BRANCH}:${previous}`;
-      const { code, stderr } = await run(['push', '--quiet', lease, '--', source.url, `${commit}:${STATUS_BRANCH}`]);
-      // Another cluster's controller pushed first. The next poll publishes on top of its commit.
-      if (code === 0 || stderr.includes('stale info')) return;
-      throw new GitProblem(
-        causeIn(stderr),
-        "give the controller's key write access to that branch, or delete the branch",
-      );
+      // Controllers that started together also poll together, so the same one could lose the race at every poll.
+      for (let attempt = 0; attempt < MAX_PUBLISH_ATTEMPTS; attempt++) if (await tryToPublish(existing, id)) return;
     },
   };
 }
