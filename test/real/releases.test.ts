@@ -282,7 +282,10 @@ describe.runIf(LONG)('an operator', () => {
     await release('Late crash', { tag: '5', script: `${SERVE} & sleep 25; exit 1` });
     const waited = shop.skep('wait', 'rel', '--for', 'Deployed', '--well-for', '2m', '--timeout', '90s');
     await shop.until('failed late', ({ lateFailure }) => lateFailure);
-    expect(await waited).toMatchObject({ code: 1, output: expect.stringMatching(/(crashed after|restarted 3).*\n?$/) });
+    expect(await waited).toMatchObject({
+      code: 1,
+      output: expect.stringMatching(/(intervention|did not stay Deployed): .*(crashed after|restarted 3)/s),
+    });
     expect(await versions('PreviousSpec'), 'skep has updated each service once').toBe(healthy);
     for (const name of ['shop_one', 'shop_two']) await shop.cluster.swarm('service', 'rollback', '--detach', name);
     await shop.until('rolled back', ({ rolledBack }) => rolledBack?.length === 2);
