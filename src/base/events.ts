@@ -23,7 +23,7 @@ export const EVENTS = {
     text: 'commits cannot be compared, so skep cannot detect an outdated checkout',
   },
 
-  SKP201: { level: 'info', text: 'plan changed' },
+  SKP201: { level: 'debug', text: 'plan changed' },
   SKP202: { level: 'info', text: 'phase changed' },
   SKP203: { level: 'warn', text: 'step is held' },
   SKP204: { level: 'info', text: 'hold cleared' },

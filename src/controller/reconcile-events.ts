@@ -72,12 +72,8 @@ export function emitReconcileEvents(
   const isNewProblem = results.every((entry) => entry.result.ok) && lastProblem !== before?.status.lastProblem;
   if (lastProblem && isNewProblem && !isElectionAfterDemotion(before, after))
     sink.emit('SKP304', { what: lastProblem });
-  // A forecast that only became shorter is not worth an event, nor is one that continues after a wait.
-  const isContinued =
-    before?.status.conditions.some(({ type }) => type === 'Reconciling') &&
-    before.status.phase === after.status.phase &&
-    before.status.observedSpecHash === after.status.observedSpecHash;
-  if (after.status.plan && !before?.status.plan && !isContinued) {
+  // A forecast that only became shorter is not worth an event.
+  if (after.status.plan && !before?.status.plan) {
     const { road, digest } = after.status.plan;
     sink.emit('SKP201', { what: `${road.length} step${road.length === 1 ? '' : 's'}`, digest });
   }

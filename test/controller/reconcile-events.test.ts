@@ -56,22 +56,6 @@ function eventsOf(code: string, before: StatusFile, after: StatusFile) {
   return sink.events.filter((event) => event.code === code).map(({ data }) => data?.what);
 }
 
-it('a plan is reported when a change starts, and not again after each of its waits', () => {
-  const condition = {
-    type: 'Reconciling',
-    status: 'True',
-    reason: 'Updating',
-    message: '',
-    lastTransitionTime: '',
-  } as const;
-  const waiting = aStatus('demo', { phase: 'Updating', conditions: [condition] });
-  const planned = aStatus('demo', { phase: 'Updating', plan: { digest: 'd', nextBatch: [], road: [] } });
-  expect([eventsOf('SKP201', aStatus('demo'), planned), eventsOf('SKP201', waiting, planned)]).toEqual([
-    ['0 steps'],
-    [],
-  ]);
-});
-
 it('the return to Ready says that it concerns only the nodes, if a stack has a problem', () => {
   const before = aStatus('demo', { phase: 'Degraded' });
   expect(eventsOf('SKP202', before, withStack('Degraded')).join()).toContain('Ready: the nodes are ready, but ');

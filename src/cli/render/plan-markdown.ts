@@ -72,7 +72,9 @@ function groupMarkdown(plans: readonly Planned[], withSteps: boolean): string[] 
   const removal = first.location === null ? ' — specs removed' : '';
   const heading =
     others.length === 0 ? clusterHeading(first) : `${plural(plans.length, 'cluster')}: ${namesOf(plans)}${removal}`;
-  const variants = [...groupedBy(plans, (plan) => effectsMarkdown(plan, false).join('\n')).values()];
+  // Each cluster estimates its duration from its own history.
+  const keyOf = (plan: Planned) => effectsMarkdown(withoutDurations(plan), false).join('\n');
+  const variants = [...groupedBy(plans, keyOf).values()];
   const effects = variants.flatMap((variant) => {
     const [example = first] = variant;
     const lines = effectsMarkdown(example, withSteps, variant.length > 1);
@@ -81,6 +83,12 @@ function groupMarkdown(plans: readonly Planned[], withSteps: boolean): string[] 
   const digests = plans.map(({ forecast }) => code(visibleForecast(forecast).digest)).join(', ');
   const footer = `${others.length === 0 ? 'Digest' : 'Digests'} ${digests}, ${describeObservation(plans)}.`;
   return ['', `#### ${heading}`, ...changesMarkdown(first), ...effects, '', footer];
+}
+
+function withoutDurations({ forecast, ...plan }: Planned): Planned {
+  const { estimate } = forecast;
+  const rounded = estimate && { ...estimate, totalMs: 0, withoutToleranceMs: Math.sign(estimate.withoutToleranceMs) };
+  return { ...plan, forecast: { ...forecast, ...(rounded && { estimate: rounded }) } };
 }
 
 const nameOf = ({ name, provider }: Planned): string => `${code(name)}${isSimulated(provider) ? ` ${SIMULATED}` : ''}`;
@@ -114,18 +122,21 @@ const fits = (lines: readonly string[]): boolean => lines.join('\n').length <= M
 const clusterHeading = (plan: Planned): string =>
   `${nameOf(plan)} — ${plan.location === null ? 'spec removed' : code(plan.location)}`;
 
-function changesMarkdown({ specChanges, forecast }: Planned): string[] {
+/** The edit of the spec, or else the differences. One edit makes other differences in clusters of other sizes. */
+function changesMarkdown(plan: Planned): string[] {
+  const { specChanges } = plan;
+  return specChanges.length > 0 ? ['', 'Spec changes:', '', ...diffMarkdown(specChanges)] : differencesMarkdown(plan);
+}
+
+function differencesMarkdown({ forecast }: Planned): string[] {
   const { differences } = visibleForecast(forecast);
-  return [
-    ...(specChanges.length > 0 ? ['', 'Spec changes:', '', ...diffMarkdown(specChanges)] : []),
-    ...(differences.length > 0 ? ['', ...diffMarkdown(differences)] : []),
-  ];
+  return differences.length > 0 ? ['', ...diffMarkdown(differences)] : [];
 }
 
 /** @param isExample the lines stand for other clusters too */
 function effectsMarkdown(plan: Planned, withForecast: boolean, isExample = false): string[] {
   const forecast = visibleForecast(plan.forecast);
-  const lines: string[] = [];
+  const lines = plan.specChanges.length > 0 ? differencesMarkdown(plan) : [];
   for (const text of plan.notCompared) lines.push('', `**Not compared:** ${code(text)}`);
   for (const error of plan.observationErrors) lines.push('', `**Could not observe:** ${code(error)}`);
   for (const warning of plan.warnings) lines.push('', `**Warning:** ${code(warning)}`);
