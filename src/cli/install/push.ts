@@ -119,7 +119,7 @@ export function printPushResult(
   for (const stack of retained)
     printStderr(
       context,
-      `The services of ${stack} keep running, because deletionPolicy is Retain. To remove them after that wait: ${SKEP.docker(cluster, `stack rm ${stack}`)}`,
+      `The services of ${stack} keep running, because deletionPolicy is Retain. Its volumes stay in any case: see docs/guides/several-applications.md. To remove the services, once the status says that the stack is no longer in the spec: ${SKEP.docker(cluster, `stack rm ${stack}`)}`,
     );
   for (const file of overridden)
     printStderr(context, printable(`${file} is not in effect, because that branch tracks a file with the same path.`));

@@ -151,7 +151,11 @@ describe('the impact of a step', () => {
 
   it('prints equal changes once, and names the unchanged clusters in one line', () => {
     const specChanges = [{ sign: '~', subject: 'engine.version', change: '28.5 → 29.8' }] as const;
-    const changed = ['a', 'b', 'c'].map((name, i) => ({ ...planned([[drain({})]], { totalMs: 60_000 * (i + 1) }), name, specChanges }));
+    const changed = ['a', 'b', 'c'].map((name, i) => ({
+      ...planned([[drain({})]], { totalMs: 60_000 * (i + 1) }),
+      name,
+      specChanges,
+    }));
     const plans = [
       ...['x', 'y'].map((name) => ({ ...planned([]), name })),
       ...changed.map((plan) => (plan.name === 'c' ? { ...plan, warnings: ['only here'] } : plan)),
