@@ -14,7 +14,7 @@ import { expectStatus } from '../swarm/open-cluster.ts';
 import { awaitRemoval, servicesOf } from './await-removal.ts';
 import { withRemovalAccess } from './removal-access.ts';
 
-export interface RemovalRequest {
+interface RemovalRequest {
   readonly cluster: string;
   readonly stack: string;
   readonly yesIKnow?: string | undefined;

@@ -18,7 +18,7 @@ import type { LocatedSpec } from '../../../spec-files/spec-files.ts';
 export const withFilesOf = (parts: readonly string[], spec: LocatedSpec, remote: LocatedSpec): LocatedSpec =>
   dirname(spec.file.path) === dirname(remote.file.path) ? withoutFilesOf((part) => !parts.includes(part), spec) : spec;
 
-export interface FileChoice {
+interface SpecFileChoice {
   /** Relative to the specs directory. */
   readonly sent: readonly string[];
   /** The controller has another version, and keeps it. */
@@ -31,7 +31,7 @@ export async function chooseSpecFiles(
   set: FileSet,
   paths: Paths,
   caller: Caller,
-): Promise<FileChoice> {
+): Promise<SpecFileChoice> {
   const { local, remote, merged, pushed } = merge;
   // A file that cannot be sent stops only the release that would send it, at its publication.
   const compare = (spec: LocatedSpec): Promise<Files> =>

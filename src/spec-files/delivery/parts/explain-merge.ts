@@ -19,7 +19,7 @@ export type Sent = Pick<Decision, 'part' | 'origin'>;
 export const withSenders = (all: readonly Sent[], label = 'sent by'): string =>
   all.map(({ part, origin: { by, at } }) => `${part} (${label} ${by}, ${dayAndTime(at)})`).join(', ');
 
-export interface KeptAdvice {
+interface KeptAdvice {
   /** From `takeCommandOf`, if the operator can use it. */
   readonly takeCommand?: string | null;
   /** The stack that a release deploys. */

@@ -74,7 +74,7 @@ export function mergeForPush(specs: TwoSpecs, needed: readonly string[], paths: 
   });
 }
 
-export interface ReleaseScope {
+interface ReleaseScope {
   readonly stack: string;
   /** A second stack is released from another branch than the default one. */
   readonly isOnlyEntry: boolean;
