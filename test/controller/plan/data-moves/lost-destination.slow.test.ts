@@ -190,6 +190,41 @@ describe('a destination that is lost later', () => {
   });
 });
 
+describe('a destination that was the second of two managers', () => {
+  it('is replaced by the files on the source after skep recover', async () => {
+    const shop = await afterSwitch(DATABASE, 0);
+    await shop.destroy();
+    await shop.until(() => shop.status().holds.some(({ reason }) => reason === 'QuorumLost'));
+    await shop.type(`${SKEP.recover('demo')} --yes-i-know demo`);
+    await runAdvice(await shop.untilDown(), shop.back, shop.type);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+  });
+});
+
+describe('a major upgrade on the destination', () => {
+  const withVersion = (major: number) => ({ db: postgres('rows', { ...labelled(HOME), image: `postgres:${major}` }) });
+  async function afterUpgrade() {
+    const shop = await afterSwitch(withVersion(16));
+    shop.commit('second', {}, {}, withVersion(17));
+    await shop.until(() => shop.status().stacks?.[0]?.change);
+    await shop.type(SKEP.confirmUpgrade('demo', shop.status().stacks?.[0]?.change ?? ''));
+    await shop.until(() => shop.status().backups?.[0]?.upgrade?.state === 'Succeeded');
+    return shop;
+  }
+
+  it('does not fail the verification', async () => {
+    const shop = await afterUpgrade();
+    await shop.until(() => !shop.machines().includes(shop.from));
+    expect([...shop.seen.holds].filter((hold) => hold.includes('not verified'))).toEqual([]);
+  });
+
+  it('is undone by a return to the files on the source', async () => {
+    const shop = await afterUpgrade();
+    await shop.type(shop.back);
+    expect((await shop.sim.world()).swarm?.services[0]?.image).toContain('postgres:16');
+  });
+});
+
 describe('a destination that is only partitioned', () => {
   it('holds nothing, has the same advice, and verifies the move after its return', async () => {
     const shop = await afterSwitch();
