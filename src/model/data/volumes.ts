@@ -47,6 +47,8 @@ const unverifiedSchema = z.object({
   to: optional(z.string()),
   /** Names the volumes in which the source has set its files aside. Omitted by skep 0.12. */
   aside: optional(z.object({ service: z.string(), mark: z.string() })),
+  /** The services have proved to work before, or none of them ran. The destination then only has to be up, with the data. */
+  needsNoProof: flag,
 });
 export type UnverifiedMove = Stored<typeof unverifiedSchema>;
 
@@ -79,7 +81,7 @@ const copySchema = z.object({
    * verifications of earlier moves from this disk, the latest first.
    */
   unverified: optional(unverifiedSchema.extend({ earlier: optional(z.array(unverifiedSchema)) })),
-  /** A verified move of data that has no backup. It is unverified again if its destination fails while the source exists. */
+  /** A verified move whose data was not backed up from the destination. It is unverified again while that node has failed. */
   verified: optional(unverifiedSchema),
   /** The keys of the confirmed findings about this copy, until the change has happened or is reverted. */
   allowed: optional(z.array(z.string())),

@@ -42,24 +42,25 @@ export function movesFrom(copy: VolumeCopy, situation: LiveSituation): MovesFrom
   if (!verified || (nodeNamed(verified.to, situation)?.member?.state ?? 'down') !== 'down')
     return { unverified, verified };
   // The source may have the only copy again.
-  const reopened = { ...verified, at: situation.now, since: situation.now, tasks: '' };
+  const reopened = { ...verified, at: situation.now, needsNoProof: true as const };
   const stopOf = ({ stoppedAt = 0 }: FollowedMove): number => stoppedAt;
   return { unverified: [reopened, ...unverified].sort((a, b) => stopOf(b) - stopOf(a)) };
 }
 
-/** The move that has just emptied the copy. It needs no verification if nothing ran, or skep never deletes the provider's disks. */
+/** The move that has just emptied the copy. It needs no verification if skep never deletes the provider's disks. */
 function completedMove({ source, disk, mark }: VolumeCopy, situation: LiveSituation): UnverifiedMove | undefined {
   const { record, desired, now } = situation;
   const move = record.backups?.move;
   if (!move?.sources.includes(source) || mark !== 'emptied') return undefined;
   if (move.emptied !== move.from || move.from !== disk?.node) return undefined;
   const hasReplicas = [move.replicas, ...Object.values(move.others ?? {})].some((count) => count > 0);
-  if (!hasReplicas || usesExistingMachines(desired.spec.spec.provider)) return undefined;
+  if (usesExistingMachines(desired.spec.spec.provider)) return undefined;
   const { stoppedAt } = move;
   return {
     ...{ at: now, since: now, tasks: '', ...(stoppedAt !== undefined && { stoppedAt }) },
     to: wasRestoredAfter(stoppedAt ?? now, source, situation) ? '' : move.to,
     aside: { service: move.service, mark: asideMarkOf(move) },
+    ...(!hasReplicas && { needsNoProof: true }),
   };
 }
 

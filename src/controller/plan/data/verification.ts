@@ -67,10 +67,13 @@ export function withVerification(copy: VolumeCopy, situation: LiveSituation): Vo
     ? verification.shortfall === null
     : latest && areFilesGone(latest, copy.disk?.node ?? '', situation);
   const [unverified, ...earlier] = latest && !hasEnded ? [verification?.unverified ?? latest, ...others] : others;
+  const isBackedUp = situation.swarm.services.some(
+    (service) => service.replicas !== 0 && backsUp(userOf(service), copy.source),
+  );
   const isOnlyOtherCopy =
     hasEnded &&
-    !situation.swarm.services.some((service) => backsUp(userOf(service), copy.source)) &&
     latest &&
+    (latest.needsNoProof || !isBackedUp) &&
     !areFilesGone(latest, copy.disk?.node ?? '', situation);
   const verified = isOnlyOtherCopy ? latest : moves.verified;
   return {
@@ -119,15 +122,18 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
     tasks === '' || isOverdue
       ? `the tasks of ${names} have not run on ${to} for ${describeDuration(periodMs)} without a restart`
       : `${names} must keep running on ${to} until ${formatUtcTime(stableAt)}`;
-  const why =
-    destinationProblemOf(to, destination, situation) ??
-    (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation, recorded.stoppedAt));
+  const why = recorded.needsNoProof
+    ? readinessProblemOf(to, destination)
+    : (destinationProblemOf(to, destination, situation) ??
+      (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation, recorded.stoppedAt)));
   const lateStart = tasks === '' && destination?.member?.state === 'ready' && lateStartOf(copy, situation);
   const shortfalls: readonly Shortfall[] = [
     ...(loss ? [{ why: loss, hasFailed: true }] : []),
     ...(lateStart ? [{ why: lateStart, hasFailed: true }] : []),
     ...(why === null ? [] : [{ why, hasFailed: isOverdue }]),
-    ...group.flatMap((service) => missingBackupOf(service, to, recorded.at, situation) ?? []),
+    ...(recorded.needsNoProof ? [] : group).flatMap(
+      (service) => missingBackupOf(service, to, recorded.at, situation) ?? [],
+    ),
   ];
   const failure = shortfalls.find(({ hasFailed }) => hasFailed);
   // An operator has deleted the files, so the source has nothing left to protect.
@@ -180,10 +186,14 @@ function taskDigestOf(group: readonly ServiceView[], node: Node | undefined, { s
     : '';
 }
 
+const readinessProblemOf = (hostname: string, node: Node | undefined): string | null =>
+  node?.member?.state === 'ready' && node.machine.engine !== null ? null : `${hostname} is not ready`;
+
 function destinationProblemOf(hostname: string, node: Node | undefined, situation: LiveSituation): string | null {
   if (situation.swarm.members.some(({ state }) => state === 'unknown'))
     return 'the swarm does not list all its nodes yet';
-  if (node?.member?.state !== 'ready' || node.machine.engine === null) return `${hostname} is not ready`;
+  const problem = readinessProblemOf(hostname, node);
+  if (!node || problem !== null) return problem;
   if (node.machine.leaving) return `${hostname} is being terminated`;
   // skep does not protect such a node.
   if (discardsData(node)) return null;

@@ -228,6 +228,14 @@ describe('a failed verification', () => {
     expect(atMinute(5, withListing([VOLUME, ...caches]))).toMatchObject(STAYS);
   });
 
+  it('also follows the move of a service without replicas, whose destination otherwise only has to be up', () => {
+    const moved = withSwarm(withDatabase(afterMove({}, { replicas: 0 }), W2, { replicas: 0 }), { tasks: [] });
+    expect(commandsOf(atMinute(0, decide(withOperation(moved)).next))).toContain(RETURN);
+    const down = atMinute(1, withMember(moved, W2, { state: 'down' }));
+    expect(down).toMatchObject(STAYS);
+    expect(atMinute(1, withMember(down.next, W2, { state: 'ready' }))).toMatchObject({ isVerified: true });
+  });
+
   it('holds the source although its empty volume was pruned', () => {
     expect(atMinute(5, withMachine(afterRestore(), W1, { localData: [FILES] }))).toMatchObject(STAYS);
   });
