@@ -7,7 +7,13 @@ import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { isJob } from '../../drains/placement.ts';
 import { attemptOf } from '../deployment/progress.ts';
 import { currentRelease } from '../rollback/releases.ts';
-import { type DeploymentPlan, hasDesiredVersion, STACK_RECHECK_MS, type StackSituation } from '../stack-plan.ts';
+import {
+  type DeploymentPlan,
+  dependencyNamesIn,
+  hasDesiredVersion,
+  STACK_RECHECK_MS,
+  type StackSituation,
+} from '../stack-plan.ts';
 import { checkIdOf, checkVerdictOf, culpritsOf } from './check-verdict.ts';
 import { isUnderReplicated } from './health.ts';
 import { outageExplaining } from './outages.ts';
@@ -33,7 +39,8 @@ export function withPassingChecks(stack: StackSituation, deployment: DeploymentR
 
 /**
  * Records for each service that waits for its wave the checks that get server errors meanwhile, as after a migration that
- * breaks the old version. A check that passes again is dropped, unless the deployment has failed by then.
+ * breaks the old version. Errors that follow the update of one of its dependencies are omitted, because both return
+ * together. A check that passes again is dropped, unless the deployment has failed by then.
  */
 export function withEarlierErrors(
   stack: StackSituation,
@@ -44,12 +51,14 @@ export function withEarlierErrors(
   const checks = checksOf(stack).filter((check) => deployment.passingChecks?.includes(checkIdOf(check)));
   // The swarm may show an update late, so the record says whether it was sent.
   const { submitted } = attemptOf(stack, record) ?? {};
+  const isWaiting = (service: ServiceView): boolean =>
+    submitted !== undefined && !(service.name in submitted) && !hasDesiredVersion(service, stack);
   return mapChanges(deployment, ({ earlierErrors: known = {}, ...change }, name) => {
-    const isWaiting = (service: ServiceView): boolean =>
-      service.name === name && submitted !== undefined && !(name in submitted) && !hasDesiredVersion(service, stack);
+    const needed = [name, ...dependencyNamesIn(stack)(name)];
     const entries = checks.flatMap((check) => {
       const { responseStatus = 0, passedAt, since } = check;
-      const isEarly = responseStatus >= 500 && culpritsOf(check, stack, deployment).some(isWaiting);
+      const culprits = culpritsOf(check, stack, deployment).filter((one) => needed.includes(one.name));
+      const isEarly = responseStatus >= 500 && culprits.some((one) => one.name === name) && culprits.every(isWaiting);
       const at = isEarly ? fromIsoTime(since) : known[checkIdOf(check)];
       return at === undefined || (passedAt && fromIsoTime(passedAt) > at) ? [] : [[checkIdOf(check), at] as const];
     });
