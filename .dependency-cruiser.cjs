@@ -159,7 +159,7 @@ module.exports = {
     never(
       'no-engine',
       '^src/providers/simulated',
-      '^src/(docker|providers/(remote/|swarm/(?!(api|service-view|service-failures|stack-facts|exit-health|database-setup|list-local-data)\\.ts)))',
+      '^src/(docker|providers/(remote/|swarm/(?!(api|service-view|service-failures|stack-facts|exit-health|database-setup|list-local-data|task-views)\\.ts)))',
       "a simulated world has no engine, and shares only the pure functions that read an engine's responses",
     ),
     never(

@@ -2,8 +2,6 @@ import { fail, ok, type Result } from '../../../base/result.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { RestoreOperation } from '../../../model/data/operation.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { currentCopies } from '../data/current-copies.ts';
-import { movesFrom } from '../data/unverified-moves.ts';
 import { servicesSharingVolumes } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
 
@@ -19,8 +17,8 @@ export function planReturn(
   situation: LiveSituation,
 ): Result<Pick<RestoreOperation, 'from' | 'swap' | 'upgrade'>, string> {
   const volumes = servicesSharingVolumes(service, situation.swarm).flatMap(({ localData }) => localData);
-  const copies = currentCopies(situation).filter((copy) => copy.disk?.node === source && volumes.includes(copy.source));
-  const [move] = copies.flatMap((copy) => movesFrom(copy, situation).unverified).sort((a, b) => b.at - a.at);
+  const copies = situation.copies.filter((copy) => copy.disk?.node === source && volumes.includes(copy.source));
+  const [move] = copies.flatMap((copy) => copy.unverified ?? []).sort((a, b) => b.at - a.at);
   if (!move) return fail(`${source} is not the source of an unverified move of ${service.name}`);
   if (!move.aside) return fail(`${source} does not list the files that the move of ${service.name} set aside`);
   const setup = setupBefore(move.at, situation.record.backups?.services[service.name]);
