@@ -169,6 +169,15 @@ module.exports = {
       'the agent uses only its engine and the table',
     ),
     never('agent-is-apart', '^src/(?!agent|main)', '^src/agent', 'the agent runs on the nodes'),
+    {
+      ...never(
+        'one-module-asks-git',
+        '^src/(?!base/ask-git|spec-files/(git-history|delivery/git/(checkout-target|clone|work-tree))\\.ts)',
+        '^src/base/git\\.ts',
+        'only code that fetches or writes runs git itself',
+      ),
+      to: { path: '^src/base/git\\.ts', dependencyTypesNot: ['type-only'] },
+    },
     never('one-cloud', '^src/(?!providers/aws)', 'node_modules/@aws-sdk', 'the SDK stays behind the provider'),
     never('one-docker-client', '^src/(?!docker/engine)', 'node_modules/dockerode', 'dockerode stays behind engine.ts'),
     never(

@@ -1,10 +1,7 @@
-import { existsSync } from 'node:fs';
-import { realpath } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
 import type { Caller } from './caller.ts';
 import { runProgram } from './run-program.ts';
 
-/** The only place that starts the git binary. */
+/** The only place that starts the git binary. Questions go through `ask-git.ts`: only code that fetches or writes uses this file. */
 
 export interface GitOptions extends Caller {
   /** Set after the caller's variables have been filtered. */
@@ -47,13 +44,3 @@ export async function runGit(directory: string, args: readonly string[], options
     return { code: null, stdout: Buffer.alloc(0), stderr: `cannot run git (${startError.code})`, startError };
   }
 }
-
-/** Whether the index has this file, or the target of this link. False outside a work tree, and without git. */
-export async function isTracked(path: string, caller: Caller): Promise<boolean> {
-  const target = await realpath(path).catch(() => path);
-  const args = ['--literal-pathspecs', 'ls-files', '--error-unmatch', '--', basename(target)];
-  return (await runGit(dirname(target), args, caller)).code === 0;
-}
-
-export const isInRepository = (directory: string): boolean =>
-  existsSync(join(directory, '.git')) || (directory !== dirname(directory) && isInRepository(resolve(directory, '..')));

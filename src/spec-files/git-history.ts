@@ -1,17 +1,12 @@
+import { gitLines, hasCommit } from '../base/ask-git.ts';
 import type { Caller } from '../base/caller.ts';
-import { type GitOptions, runGit } from '../base/git.ts';
+import { runGit } from '../base/git.ts';
 
 /** Reads the history of a clone, which may be shallow. */
 
 /** A fetch of the whole history can take minutes. */
 const FETCH_LIMIT_MS = 300_000;
 const FETCH = ['fetch', '--quiet', '--no-tags', '--no-recurse-submodules'];
-
-/** The lines that a git command prints. Null if it fails, as for a commit that the clone lacks. */
-export async function gitLines(directory: string, args: readonly string[], options: GitOptions) {
-  const { code, stdout } = await runGit(directory, args, options);
-  return code === 0 ? stdout.toString().split('\n').filter(Boolean) : null;
-}
 
 /**
  * Runs `search` until it finds something, and fetches more of a shallow clone's history in between.
@@ -35,9 +30,6 @@ export async function searchHistory<T>(
   }
   return { found: await search(), isIncomplete: false };
 }
-
-export const hasCommit = async (directory: string, commit: string, caller: Caller): Promise<boolean> =>
-  (await gitLines(directory, ['cat-file', '-e', '--end-of-options', `${commit}^{commit}`], caller)) !== null;
 
 /** Returns whether the clone has the commit afterwards. Git hosts keep the commits of a pull request whose branch is deleted. */
 export const fetchCommit = async (directory: string, commit: string, caller: Caller): Promise<boolean> =>

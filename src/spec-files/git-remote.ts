@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { relative } from 'node:path';
 import { promisify } from 'node:util';
+import { askGit, realPathOf, repositoryOf } from '../base/ask-git.ts';
 import type { Caller } from '../base/caller.ts';
 import { sha256 } from '../model/hash.ts';
-import { askGit, realPathOf, repositoryOf } from './ask-git.ts';
 
 /** Identifies a git repository by the address of its remote. */
 

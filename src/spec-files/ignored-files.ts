@@ -1,12 +1,11 @@
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
+import { askIgnored, repositoryOf } from '../base/ask-git.ts';
 import type { Caller } from '../base/caller.ts';
 import { CliError } from '../base/exit.ts';
-import { isInRepository, runGit } from '../base/git.ts';
 import { replaceFile } from '../base/replace-file.ts';
 import { isWithin } from '../compose/project/entries.ts';
-import { runInEmptyRepository } from './ask-git.ts';
 
 /**
  * Those of `paths` under `directory` that git ignores. Empty outside a repository, unless `isStrict`.
@@ -23,23 +22,18 @@ export async function ignoredByGit(
   const inside = paths.filter((path) => path !== directory && isWithin(directory, path));
   if (inside.length === 0) return new Set();
   const names = new Map(inside.map((path) => [path, namesInGit(directory, path)]));
-  const input = [...names.values()]
-    .flat()
-    .map((path) => `./${relative(directory, path)}\0`)
-    .join('');
-  const check = (run = runGit, more = flags) =>
-    run(directory, ['check-ignore', ...more, '-z', '--stdin'], { ...caller, input });
-  const hasAnswered = ({ code }: { readonly code: number | null }): boolean => code === 0 || code === 1;
-  const hasRepository = isInRepository(directory);
+  const asked = [...names.values()].flat().map((path) => relative(directory, path));
+  const hasRepository = repositoryOf(resolve(directory)) !== null;
   const hasRules = inside.some((path) => hasRulesAbove(path, directory));
-  let result = await check();
+  let answer = await askIgnored(directory, asked, { ...caller, flags });
   // With the index, git refuses a path inside a submodule.
-  if (!hasAnswered(result) && isStrict && hasRepository) result = await check(runGit, ['--no-index']);
-  if (!hasAnswered(result) && isStrict && hasRules && !hasRepository) result = await check(runInEmptyRepository);
-  if (!hasAnswered(result) && isStrict && (hasRepository || hasRules))
-    throw new CliError(`Cannot tell which files ${directory} ignores: ${result.stderr}`);
-  const listed = result.code === 0 ? result.stdout.toString().split('\0').filter(Boolean) : [];
-  const ignored = new Set(listed.map((path) => resolve(directory, path)));
+  if (!answer.ok && isStrict && hasRepository)
+    answer = await askIgnored(directory, asked, { ...caller, flags: ['--no-index'] });
+  else if (!answer.ok && isStrict && hasRules)
+    answer = await askIgnored(directory, asked, { ...caller, flags, isOutsideRepository: true });
+  if (!answer.ok && isStrict && (hasRepository || hasRules))
+    throw new CliError(`Cannot tell which files ${directory} ignores: ${answer.problem.stderr}`);
+  const ignored = new Set(answer.ok ? answer.value.map((name) => resolve(directory, name)) : []);
   return new Set(inside.filter((path) => names.get(path)?.some((name) => ignored.has(name))));
 }
 

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
+import { gitLines } from '../base/ask-git.ts';
 import type { Caller } from '../base/caller.ts';
-import { runGit } from '../base/git.ts';
 import { stackPathsOf } from '../controller/stack-authors.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { lastHealthyCommit, type StackStatus } from '../report/releases.ts';
@@ -37,6 +37,5 @@ async function commitsOfStack(
   const excluded = others.filter((path) => !own.some((mine) => mine.startsWith(`${path}/`)));
   const pathspecs = [...own.map((path) => `:(literal)${path}`), ...excluded.map((path) => `:(literal,exclude)${path}`)];
   const args = ['rev-list', '--no-merges', '--topo-order', `${since}..HEAD`, '--', ...pathspecs];
-  const { code, stdout } = await runGit(dirname(file.path), args, caller);
-  return code === 0 ? stdout.toString().split('\n').filter(Boolean) : null;
+  return gitLines(dirname(file.path), args, caller);
 }

@@ -1,7 +1,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, relative, sep } from 'node:path';
+import { gitAnswer, repositoryOf } from '../base/ask-git.ts';
 import type { Caller } from '../base/caller.ts';
-import { isInRepository, runGit } from '../base/git.ts';
 import { readWithin } from '../base/read-within.ts';
 import { diskEntries } from '../compose/project/entries.ts';
 import { isSopsEncrypted } from '../compose/sops.ts';
@@ -40,20 +40,20 @@ async function checkFile(
   { path, role, isEnvFile }: SecretFile,
   context: Caller & { readonly cwd: string },
 ): Promise<string | null> {
-  if (!isInRepository(dirname(path))) return null;
+  if (repositoryOf(dirname(path)) === null) return null;
   const displayPath = relative(realpathSync(context.cwd), path);
-  const git = (...args: string[]) => runGit(dirname(path), ['--literal-pathspecs', ...args], context);
+  const git = (...args: string[]) => gitAnswer(dirname(path), ['--literal-pathspecs', ...args], context);
   const listed = await git('ls-files', '--', basename(path));
-  if (listed.code === 0 && listed.stdout.length === 0) return null;
+  if (listed.ok && listed.value.length === 0) return null;
   // The index has what the next commit publishes, whatever the working tree has.
-  const staged = listed.code === 0 ? await git('cat-file', 'blob', `:./${basename(path)}`) : listed;
-  if (staged.code !== 0)
-    return `${displayPath}: could not check whether git tracks ${role}: ${staged.stderr.replaceAll('\n', '; ')}`;
+  const staged = listed.ok ? await git('cat-file', 'blob', `:./${basename(path)}`) : listed;
+  if (!staged.ok)
+    return `${displayPath}: could not check whether git tracks ${role}: ${staged.problem.stderr.replaceAll('\n', '; ')}`;
 
-  const text = staged.stdout.toString();
+  const text = staged.value.toString();
   if (
     text.trim() === '' ||
-    isSopsEncrypted(staged.stdout) ||
+    isSopsEncrypted(staged.value) ||
     ENCRYPTED_BY_FILTER.some((prefix) => text.startsWith(prefix))
   )
     return null;

@@ -1,5 +1,6 @@
 import { basename, relative } from 'node:path';
 import type { Command } from 'commander';
+import { gitStatesOf, realPathOf } from '../../base/ask-git.ts';
 import { confirm } from '../../base/confirm.ts';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
@@ -11,7 +12,6 @@ import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { backedUpServices } from '../../report/service-backup.ts';
 import { readStatus } from '../../report/status-files.ts';
-import { gitStatesOf, realPathOf } from '../../spec-files/ask-git.ts';
 import { findBackupCredentials, storeBackupCredentials } from '../../spec-files/backup-credentials.ts';
 import { changeSpec } from '../../spec-files/change-spec.ts';
 import { addressErrorOf } from '../../spec-files/check-backup-settings.ts';

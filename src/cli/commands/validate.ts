@@ -208,8 +208,8 @@ async function checkStackFiles(
 }
 
 async function isIgnored(directory: string, file: string, context: CliContext): Promise<boolean> {
-  const { runGit } = await import('../../base/git.ts');
-  return (await runGit(directory, ['check-ignore', '--quiet', file], context)).code === 0;
+  const git = await import('../../base/ask-git.ts');
+  return git.isIgnored(directory, relative(directory, resolve(directory, file)), context);
 }
 
 /**

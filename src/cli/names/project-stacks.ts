@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { realPathOf } from '../../base/ask-git.ts';
 import { describeError } from '../../base/events.ts';
 import { diskEntries, isWithin } from '../../compose/project/entries.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
@@ -9,7 +10,6 @@ import { copyDirectoriesOf, listedFilesOf } from '../../operations/deploy/locate
 import { readManifest } from '../../operations/deploy/project-copy.ts';
 import { isSameProject, originOf } from '../../operations/deploy/project-origin.ts';
 import { printable } from '../../report/printable.ts';
-import { realPathOf } from '../../spec-files/ask-git.ts';
 import { findFiles } from '../../spec-files/default-files.ts';
 import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
 import { entryIn } from '../../spec-files/delivery/releases.ts';

@@ -1,5 +1,7 @@
 import process from 'node:process';
-import { runGit } from '../../base/git.ts';
+import { askIsAncestor, gitAnswer } from '../../base/ask-git.ts';
+import type { GitOptions, GitResult } from '../../base/git.ts';
+import { ok, type Result } from '../../base/result.ts';
 import { HASH } from './git-commit.ts';
 
 /**
@@ -27,30 +29,37 @@ const NEVER_ABORTED = new AbortController().signal;
 /** Runs the git binary, configured so that it opens no connections, shows no prompts and takes no locks. */
 export const gitAncestry: AncestryOf = async (gitDir, commit, other) => {
   if (![commit, other].every((hash) => HASH.test(hash))) return unknown('a commit ID is not a valid git hash');
-  const newer = await git(gitDir, 'merge-base', '--is-ancestor', other, commit);
-  if (typeof newer === 'object') return newer;
-  if (newer === 'yes') return { kind: 'newer' };
-  const older = await git(gitDir, 'merge-base', '--is-ancestor', commit, other);
-  if (typeof older === 'object') return older;
-  if (older === 'yes') return { kind: 'older' };
+  const newer = await askIsAncestor('/', other, commit, optionsFor(gitDir));
+  if (!newer.ok && newer.problem.code === null) return failureOf(newer.problem);
+  if (newer.ok && newer.value) return { kind: 'newer' };
+  const older = await askIsAncestor('/', commit, other, optionsFor(gitDir));
+  if (!older.ok && older.problem.code === null) return failureOf(older.problem);
+  if (older.ok && older.value) return { kind: 'older' };
   // Older git versions fail on this option. That is treated as a shallow clone, so nothing is concluded.
-  const hasFullHistory = (await git(gitDir, 'rev-parse', '--is-shallow-repository')) === 'false';
-  if (older === 'no') return { kind: 'beside', hasFullHistory };
+  const isShallow = await askRepository(gitDir, 'rev-parse', '--is-shallow-repository');
+  const hasFullHistory = isShallow.ok && isShallow.value === 'false';
+  if (older.ok) return { kind: 'beside', hasFullHistory };
   return { ...unknown('this repository does not contain both commits'), hasFullHistory };
 };
 
 const unknown = (because: string) => ({ kind: 'unknown', hasFullHistory: false, because }) as const;
 
-/**
- * Returns git's output, or `yes` for success without output, `no` for exit code 1, and `fails` for a higher exit code.
- */
-export async function git(gitDir: string, ...args: readonly string[]): Promise<string | Ancestry> {
-  // Disable lazy fetching in partial clones.
-  const env = { PATH: process.env.PATH, GIT_ALLOW_PROTOCOL: 'none', GIT_NO_LAZY_FETCH: '1' };
-  const options = { env, limitMs: GIT_TIMEOUT_MS, signal: NEVER_ABORTED };
-  const { code, stdout, stderr, startError } = await runGit('/', [`--git-dir=${gitDir}`, ...args], options);
+/** Disables lazy fetching in partial clones. */
+const optionsFor = (gitDir: string): GitOptions => ({
+  env: { PATH: process.env.PATH, GIT_ALLOW_PROTOCOL: 'none', GIT_NO_LAZY_FETCH: '1' },
+  extraEnv: { GIT_DIR: gitDir },
+  limitMs: GIT_TIMEOUT_MS,
+  signal: NEVER_ABORTED,
+});
+
+/** For a git that did not start, or timed out. */
+function failureOf({ startError, stderr }: GitResult): Ancestry {
   if (['ENOENT', 'EACCES'].includes(startError?.code ?? '')) return unknown('git is not installed');
-  if (startError) return { kind: 'silent', because: `git cannot be started: ${startError.message}` };
-  if (code === null) return { kind: 'silent', because: stderr };
-  return code === 0 ? stdout.toString().trim() || 'yes' : code === 1 ? 'no' : 'fails';
+  return { kind: 'silent', because: startError ? `git cannot be started: ${startError.message}` : stderr };
+}
+
+/** git's output, within the same limits. */
+export async function askRepository(gitDir: string, ...args: readonly string[]): Promise<Result<string, GitResult>> {
+  const answer = await gitAnswer('/', args, optionsFor(gitDir));
+  return answer.ok ? ok(answer.value.toString().trim()) : answer;
 }

@@ -3,7 +3,7 @@ import { relative } from 'node:path';
 import type { Authorship } from '../../model/authorship.ts';
 import { MAX_FILE_BYTES } from '../../model/cluster-spec/text.ts';
 import type { FileAccess } from './file-access.ts';
-import { git } from './git-ancestry.ts';
+import { askRepository } from './git-ancestry.ts';
 import type { Checkout } from './git-commit.ts';
 
 /**
@@ -23,8 +23,9 @@ export const gitAuthor: AuthorOf = async (files, { gitDir, root }, path, related
   if (!realPath || !bytes) return null;
   const inTree = relative(root, realPath);
   if (inTree.startsWith('..')) return null;
-  const committed = await git(gitDir, 'rev-parse', '--verify', '--quiet', `HEAD:${inTree}`);
-  if (typeof committed === 'object') return null;
+  const answer = await askRepository(gitDir, 'rev-parse', '--verify', '--quiet', `HEAD:${inTree}`);
+  if (!answer.ok && answer.problem.code === null) return null;
+  const committed = answer.ok ? answer.value : '';
   // git stores text without the carriage returns of a Windows checkout.
   const text = Buffer.from(bytes).toString('latin1').replaceAll('\r\n', '\n');
   const isCommitted = [bytes, Buffer.from(text, 'latin1')].some(
@@ -36,8 +37,8 @@ export const gitAuthor: AuthorOf = async (files, { gitDir, root }, path, related
     inTree,
     ...others.map((other) => relative(root, other) || '.').filter((other) => !other.startsWith('..')),
   ];
-  const last = await git(gitDir, 'log', '-1', '--format=%H%x00%an%x00%s', 'HEAD', '--', ...paths);
-  const [commit, author, subject] = typeof last === 'string' ? last.split('\0') : [];
+  const last = await askRepository(gitDir, 'log', '-1', '--format=%H%x00%an%x00%s', 'HEAD', '--', ...paths);
+  const [commit, author, subject] = last.ok ? last.value.split('\0') : [];
   return commit && author ? { commit, author, subject: subject ?? '' } : null;
 };
 

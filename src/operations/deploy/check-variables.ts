@@ -1,10 +1,10 @@
 import { join, relative, resolve } from 'node:path';
+import { gitStatesOf, realPathOf } from '../../base/ask-git.ts';
 import type { Caller } from '../../base/caller.ts';
 import { badInput, CliError } from '../../base/exit.ts';
 import type { Project } from '../../compose/project/load-project.ts';
 import type { ReadProject } from '../../compose/read-project.ts';
 import { isCredential } from '../../compose/service-settings.ts';
-import { gitStatesOf, realPathOf } from '../../spec-files/ask-git.ts';
 import type { DeployDraft } from './deploy-plan.ts';
 import { sourcePathOf } from './locate-project.ts';
 import { apparentValuesIn } from './release/env-edit.ts';

@@ -1,11 +1,11 @@
 import { basename, join, relative, resolve } from 'node:path';
+import { gitStatesOf, realPathOf } from '../../base/ask-git.ts';
 import type { Caller } from '../../base/caller.ts';
 import { isWithin, type ReadEntry } from '../../compose/project/entries.ts';
 import type { Project } from '../../compose/project/load-project.ts';
 import { filesUnder, isSqliteDatabase, projectPathOf } from '../../compose/translate/content.ts';
 import { databaseImageOf, isOtherDatabaseImage, isReplicatingImage } from '../../model/data/database-image.ts';
 import { nameList } from '../../report/words.ts';
-import { gitStatesOf, realPathOf } from '../../spec-files/ask-git.ts';
 import { type LocatedProject, sourcePathOf } from './locate-project.ts';
 import { ignoredInProject } from './project-ignores.ts';
 

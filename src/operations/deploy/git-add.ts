@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
+import { realPathOf, repositoryOf } from '../../base/ask-git.ts';
 import { groupedBy } from '../../base/grouped-by.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
-import { realPathOf, repositoryOf } from '../../spec-files/ask-git.ts';
 import type { DeployPlan } from './deploy-plan.ts';
 import { sourcePathOf } from './locate-project.ts';
 import { editsLocalSpec } from './release/publish.ts';

@@ -1,5 +1,6 @@
 import { lstatSync, statSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
+import { gitStatesOf, realPathOf, repositoryOf, stageableIn } from '../../base/ask-git.ts';
 import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
 import { diskEntries, isWithin } from '../../compose/project/entries.ts';
@@ -7,7 +8,6 @@ import type { UsedFile } from '../../compose/project/reader.ts';
 import { isSopsEncrypted } from '../../compose/sops.ts';
 import { hasPrivateKey, isEnvFileName } from '../../compose/translate/content.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
-import { gitStatesOf, realPathOf, repositoryOf, stageableIn } from '../../spec-files/ask-git.ts';
 import { isSecretFile } from '../../spec-files/delivery/stored-secrets.ts';
 import { ignoredByGit, readIgnoreList } from '../../spec-files/ignored-files.ts';
 import type { DeployDraft, DeployPlan, GitPlan } from './deploy-plan.ts';

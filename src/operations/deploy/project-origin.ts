@@ -1,5 +1,5 @@
 import { relative } from 'node:path';
-import { realPathOf } from '../../spec-files/ask-git.ts';
+import { realPathOf } from '../../base/ask-git.ts';
 import { placeDigestOf, type Remote, repositoryDigestOf } from '../../spec-files/git-remote.ts';
 
 /** Identifies the project from which a copy was made. It is committed, so it has digests instead of addresses. */

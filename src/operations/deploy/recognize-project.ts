@@ -1,9 +1,8 @@
+import { gitOutput, hasCommit, realPathOf, repositoryOf } from '../../base/ask-git.ts';
 import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
-import { runGit } from '../../base/git.ts';
 import type { StackSource } from '../../model/stack-source.ts';
-import { realPathOf, repositoryOf } from '../../spec-files/ask-git.ts';
-import { fetchCommit, hasCommit, searchHistory } from '../../spec-files/git-history.ts';
+import { fetchCommit, searchHistory } from '../../spec-files/git-history.ts';
 import { type Remote, repositoryDigestOf, resolveSshAlias } from '../../spec-files/git-remote.ts';
 import { type CopiedStack, chooseName, declaredNameOf, type NameInputs } from './choose-name.ts';
 import type { ProjectRequest } from './locate-project.ts';
@@ -100,9 +99,9 @@ async function sharesHistory(
 
 /** The projects of a monorepo share their history too. */
 async function isOtherDirectory(remote: Remote, other: ProjectOrigin, caller: Caller): Promise<boolean> {
-  const { stdout } = await runGit(remote.root, ['ls-tree', '-r', '-d', '-z', '--name-only', 'HEAD'], caller);
+  const listing = await gitOutput(remote.root, ['ls-tree', '-r', '-d', '-z', '--name-only', 'HEAD'], caller);
   const digests = digestsOf(other);
   // The last field is empty, and stands for the root.
-  const directories = stdout.toString().split('\0');
+  const directories = (listing?.toString() ?? '').split('\0');
   return directories.some((directory) => digests.includes(repositoryDigestOf({ ...remote, directory })));
 }

@@ -1,11 +1,11 @@
 import { existsSync, lstatSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { realPathOf, repositoryOf } from '../../base/ask-git.ts';
 import type { Caller } from '../../base/caller.ts';
 import { badInput, CliError } from '../../base/exit.ts';
 import { groupedBy } from '../../base/grouped-by.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { diskEntries, isWithin } from '../../compose/project/entries.ts';
-import { realPathOf, repositoryOf } from '../../spec-files/ask-git.ts';
 import { ignoredByGit, updateGitignore } from '../../spec-files/ignored-files.ts';
 import { assertSpecUnchanged, saveSpec } from '../../spec-files/save-spec.ts';
 import type { DeployPlan } from './deploy-plan.ts';

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
+import { gitLines } from '../../base/ask-git.ts';
 import type { Caller } from '../../base/caller.ts';
 import { diskEntries, isWithin } from '../../compose/project/entries.ts';
 import { type ReadProject, readProject } from '../../compose/read-project.ts';
@@ -11,7 +12,6 @@ import { isShippedImage } from '../../model/shipped-images.ts';
 import { isReleased } from '../../model/stack-source.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { defaultEnvOf } from '../../spec-files/default-files.ts';
-import { gitLines } from '../../spec-files/git-history.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { projectNameOf } from '../deploy/choose-name.ts';
 import { copyDirectoriesOf } from '../deploy/locate-project.ts';

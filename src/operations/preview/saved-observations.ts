@@ -1,5 +1,6 @@
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { repositoryOf } from '../../base/ask-git.ts';
 import { badInput } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { isWithin } from '../../compose/project/entries.ts';
@@ -8,7 +9,6 @@ import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { PUBLISHERS_FILE, publishersSchema } from '../../model/status/status-branch.ts';
 import { readFleet } from '../../report/status-files.ts';
-import { repositoryOf } from '../../spec-files/ask-git.ts';
 import { readObserved } from './observe-cluster.ts';
 
 /** Observations saved in status files. */

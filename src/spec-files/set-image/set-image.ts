@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
+import { isTracked } from '../../base/ask-git.ts';
 import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
-import { isTracked } from '../../base/git.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { SKEP } from '../../model/commands.ts';
 import { describeImage } from '../../model/image-names.ts';

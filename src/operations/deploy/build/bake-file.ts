@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
+import { realPathOf } from '../../../base/ask-git.ts';
 import { isLocalContext } from '../../../compose/project/build.ts';
 import { isWithin } from '../../../compose/project/entries.ts';
 import { isFields } from '../../../compose/project/field-types.ts';
-import { realPathOf } from '../../../spec-files/ask-git.ts';
 import { type ResolvedBuild, serviceOfContext, servicesUsedBy } from './build-sections.ts';
 
 /**

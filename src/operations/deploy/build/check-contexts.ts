@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
+import { gitStatesOf, realPathOf } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import { badInput } from '../../../base/exit.ts';
 import { isLocalContext } from '../../../compose/project/build.ts';
 import { diskEntries, isWithin } from '../../../compose/project/entries.ts';
-import { gitStatesOf, realPathOf } from '../../../spec-files/ask-git.ts';
 import { secretFilesOf } from '../../../spec-files/secret-files.ts';
 import type { DeployDraft, DeployPlan } from '../deploy-plan.ts';
 import { relativePath, sourcePathOf } from '../locate-project.ts';

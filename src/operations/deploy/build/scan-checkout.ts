@@ -1,9 +1,9 @@
 import { existsSync, lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { askGit, realPathOf, repositoryOf } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import { isEnvFileName } from '../../../compose/translate/content.ts';
 import type { BuildInputs } from '../../../model/stack-source.ts';
-import { askGit, realPathOf, repositoryOf } from '../../../spec-files/ask-git.ts';
 import { LFS_POINTER_PREFIX } from '../../../spec-files/delivery/git/filters.ts';
 import { fetchCommit } from '../../../spec-files/git-history.ts';
 import { relativePath } from '../locate-project.ts';

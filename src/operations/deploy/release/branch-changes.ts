@@ -1,7 +1,6 @@
+import { gitLines, gitOutput, isAncestor } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
-import { runGit } from '../../../base/git.ts';
 import type { BranchChanges } from '../../../model/stack-source.ts';
-import { gitLines } from '../../../spec-files/git-history.ts';
 
 /** Recognizes the changes of a branch by their patch IDs, which survive a squash, a rebase and a cherry-pick. */
 
@@ -40,12 +39,12 @@ export async function changesOf(
   if (base === undefined || base === commit) return undefined;
   const commits = await commitsIn(root, `${base}..${commit}`, [], caller);
   if (commits.length > MAX_COMMITS) return undefined;
-  const names = await runGit(root, ['diff-tree', '--stdin', '-r', '-z', '--name-only', '--no-commit-id'], {
+  const names = await gitOutput(root, ['diff-tree', '--stdin', '-r', '-z', '--name-only', '--no-commit-id'], {
     ...caller,
     input: `${[`${commit} ${base}`, ...commits].join('\n')}\n`,
   });
-  const paths = [...new Set(names.stdout.toString().split('\0').slice(0, -1))];
-  if (names.code !== 0 || paths.length === 0 || paths.length > MAX_PATHS) return undefined;
+  const paths = [...new Set(names?.toString().split('\0').slice(0, -1))];
+  if (paths.length === 0 || paths.length > MAX_PATHS) return undefined;
   const [[squashed], patches] = await Promise.all([
     patchIdsOf(root, [`${commit} ${base}`], paths, caller),
     patchIdsOf(root, commits, paths, caller),
@@ -63,10 +62,6 @@ export async function hasChanges(root: string, head: string, changes: BranchChan
   // The squash omits a commit that the branch has reverted, and this history may have that commit without its revert.
   return found.includes(squashed) && !patches.some((patch) => patch !== squashed && found.includes(patch));
 }
-
-/** False too if the clone lacks one of them. */
-export const isAncestor = async (root: string, commit: string, of: string, caller: Caller): Promise<boolean> =>
-  (await gitLines(root, ['merge-base', '--is-ancestor', '--end-of-options', commit, of], caller)) !== null;
 
 async function commitsIn(root: string, range: string, paths: readonly string[], caller: Caller) {
   const args = ['--literal-pathspecs', 'rev-list', '--no-merges', '--full-history', range, '--', ...paths];
@@ -88,8 +83,8 @@ async function patchIdsOf(root: string, commits: readonly string[], paths: reado
     '--',
     ...paths,
   ];
-  const diffs = await runGit(root, args, { ...caller, input: commits.map((line) => `${line}\n`).join('') });
-  if (diffs.code !== 0) return [];
-  const lines = await gitLines(root, ['patch-id', '--stable'], { ...caller, input: diffs.stdout.toString() });
+  const diffs = await gitOutput(root, args, { ...caller, input: commits.map((line) => `${line}\n`).join('') });
+  if (diffs === null) return [];
+  const lines = await gitLines(root, ['patch-id', '--stable'], { ...caller, input: diffs.toString() });
   return (lines ?? []).map((line) => line.replace(/ .*/, ''));
 }

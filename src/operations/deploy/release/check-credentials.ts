@@ -1,9 +1,9 @@
 import { basename, relative } from 'node:path';
+import { realPathOf } from '../../../base/ask-git.ts';
 import { badInput } from '../../../base/exit.ts';
 import { diskEntries } from '../../../compose/project/entries.ts';
 import type { ReadProject } from '../../../compose/read-project.ts';
 import { isCredential } from '../../../compose/service-settings.ts';
-import { realPathOf } from '../../../spec-files/ask-git.ts';
 import type { LocatedProject } from '../locate-project.ts';
 import { valuesIn } from './env-edit.ts';
 import { bytesIn } from './env-files.ts';

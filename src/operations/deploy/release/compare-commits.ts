@@ -1,7 +1,8 @@
+import { gitLines, isAncestor } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import type { BranchChanges, SourceCommit } from '../../../model/stack-source.ts';
-import { fetchCommit, gitLines, searchHistory } from '../../../spec-files/git-history.ts';
-import { changesOf, hasChanges, isAncestor } from './branch-changes.ts';
+import { fetchCommit, searchHistory } from '../../../spec-files/git-history.ts';
+import { changesOf, hasChanges } from './branch-changes.ts';
 import type { WorkTree } from './work-tree.ts';
 
 /** Decides whether a checkout contains the deployed commit. It may fetch objects, and moves no branch. */

@@ -1,4 +1,5 @@
 import { basename, relative, resolve } from 'node:path';
+import { realPathOf } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import { badInput } from '../../../base/exit.ts';
 import { diskEntries, isWithin } from '../../../compose/project/entries.ts';
@@ -8,7 +9,6 @@ import { isCredential } from '../../../compose/service-settings.ts';
 import { isSopsEncrypted } from '../../../compose/sops.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { SourceCommit } from '../../../model/stack-source.ts';
-import { realPathOf } from '../../../spec-files/ask-git.ts';
 import { isSecretFile } from '../../../spec-files/delivery/stored-secrets.ts';
 import type { DeployDraft, GitPlan } from '../deploy-plan.ts';
 import { sourcePathOf } from '../locate-project.ts';

@@ -1,10 +1,10 @@
+import { gitLines } from '../../../base/ask-git.ts';
 import { confirm } from '../../../base/confirm.ts';
 import { CliError } from '../../../base/exit.ts';
 import { describeSourceCommit, shortCommit } from '../../../model/image-names.ts';
 import type { SourceCommit } from '../../../model/stack-source.ts';
 import { ago } from '../../../report/time.ts';
 import { plural } from '../../../report/words.ts';
-import { gitLines } from '../../../spec-files/git-history.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
 import { type Comparison, compareCommits } from './compare-commits.ts';

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { realPathOf } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import { isWithin } from '../../../compose/project/entries.ts';
 import type { UsedFile } from '../../../compose/project/reader.ts';
-import { realPathOf } from '../../../spec-files/ask-git.ts';
 import { isSecretFile, secretPathsOf } from '../../../spec-files/delivery/stored-secrets.ts';
 import { ignoredByGit } from '../../../spec-files/ignored-files.ts';
 import { type ProjectPlace, sourcePathOf } from '../locate-project.ts';

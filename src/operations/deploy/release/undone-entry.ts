@@ -1,6 +1,6 @@
+import { isAncestor } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import type { StackSource } from '../../../model/stack-source.ts';
-import { isAncestor } from './branch-changes.ts';
 import { compareCommits } from './compare-commits.ts';
 import { readWorkTree } from './work-tree.ts';
 

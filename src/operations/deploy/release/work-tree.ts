@@ -1,8 +1,7 @@
 import { resolve } from 'node:path';
+import { askGit, gitOutput, realPathOf, repositoryOf } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
-import { runGit } from '../../../base/git.ts';
 import type { SourceCommit } from '../../../model/stack-source.ts';
-import { askGit, realPathOf, repositoryOf } from '../../../spec-files/ask-git.ts';
 
 /** What git knows about the project's directory, before `skep deploy` has written anything. Paths are real paths. */
 export interface WorkTree {
@@ -38,8 +37,8 @@ export async function readWorkTree(source: string, caller: Caller): Promise<Work
 
 /** Reads the commit object itself, because `git log` hides the parents that a shallow clone lacks. */
 async function readHead(directory: string, caller: Caller): Promise<WorkTree['head']> {
-  const { stdout } = await runGit(directory, ['cat-file', '--batch'], { ...caller, input: 'HEAD\n' });
-  const [header = '', message = ''] = stdout.toString().split('\n\n');
+  const object = await gitOutput(directory, ['cat-file', '--batch'], { ...caller, input: 'HEAD\n' });
+  const [header = '', message = ''] = object?.toString().split('\n\n') ?? [];
   const commit = /^(\w+) commit /.exec(header)?.[1];
   if (commit === undefined) return null;
   return {

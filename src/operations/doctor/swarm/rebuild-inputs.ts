@@ -1,7 +1,7 @@
 import { basename, dirname, relative, resolve } from 'node:path';
+import { gitOutput, isTracked } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import { mapLimit } from '../../../base/concurrency.ts';
-import { isTracked, runGit } from '../../../base/git.ts';
 import { runProgram } from '../../../base/run-program.ts';
 import { createRenderer, envFilesIn } from '../../../compose/render.ts';
 import { createSopsDecryptor } from '../../../compose/sops.ts';
@@ -63,8 +63,8 @@ async function uncommittedOf(
   specFile: string,
   caller: Caller,
 ): Promise<readonly string[]> {
-  const { stdout } = await runGit(dirname(specFile), ['show', `HEAD:./${basename(specFile)}`], caller);
-  const document = parseFile(specFile, stdout.toString()).documents.find(({ name }) => name === cluster);
+  const text = await gitOutput(dirname(specFile), ['show', `HEAD:./${basename(specFile)}`], caller);
+  const document = parseFile(specFile, text?.toString() ?? '').documents.find(({ name }) => name === cluster);
   const committed = document?.spec?.spec.stacks ?? [];
   return entries.flatMap((entry) => (committed.some((other) => isSameJson(other, entry)) ? [] : entry.name));
 }
@@ -78,7 +78,7 @@ async function untrackedOf(
   directory: string,
   caller: Caller,
 ): Promise<readonly string[] | null> {
-  if ((await runGit(directory, ['rev-parse', '--git-dir'], caller)).code !== 0) return null;
+  if ((await gitOutput(directory, ['rev-parse', '--git-dir'], caller)) === null) return null;
   const tracked = await mapLimit(names, 4, (name) => isTracked(resolve(directory, name), caller));
   return names.filter((_, i) => !tracked[i]);
 }

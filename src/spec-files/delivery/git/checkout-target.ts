@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join, relative } from 'node:path';
+import { gitOutput } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { badInput, CliError } from '../../../base/exit.ts';
@@ -119,8 +120,7 @@ async function assertKeepsLocalReleases(staged: string, paths: Paths): Promise<v
 
 /** The output of a git command, or an empty string if it fails. */
 async function ask(directory: string, args: readonly string[], caller: Caller): Promise<string> {
-  const { code, stdout } = await runGit(directory, args, caller);
-  return code === 0 ? stdout.toString().trim() : '';
+  return (await gitOutput(directory, args, caller))?.toString().trim() ?? '';
 }
 
 /** Creates the checkout, or takes over a clone of the repository in which nothing can be lost. Returns the branch. */

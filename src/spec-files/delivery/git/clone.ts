@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, realpath, rm } from 'node:fs/promises';
 import { basename, join, relative } from 'node:path';
+import { isIgnored } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import { runGit } from '../../../base/git.ts';
 import { parseJson } from '../../../base/parse-json.ts';
@@ -69,8 +70,8 @@ export function createGitClone(options: GitCloneOptions): GitClone {
     GIT_COMMITTER_NAME: 'skep',
     GIT_COMMITTER_EMAIL: 'skep@localhost',
   };
-  const run = (args: readonly string[], input = '') =>
-    runGit(tree, args, { env, extraEnv, input, limitMs: GIT_TIMEOUT_MS, signal });
+  const gitOptions = { env, extraEnv, limitMs: GIT_TIMEOUT_MS, signal };
+  const run = (args: readonly string[], input = '') => runGit(tree, args, { ...gitOptions, input });
 
   async function git(args: readonly string[], input = ''): Promise<string> {
     const { code, stdout, stderr } = await run(args, input);
@@ -163,7 +164,7 @@ export function createGitClone(options: GitCloneOptions): GitClone {
     async ignored(paths) {
       const found: string[] = [];
       // One at a time, because git fails for a path below a symbolic link.
-      for (const path of paths) if ((await run(['check-ignore', '--quiet', `./${path}`])).code === 0) found.push(path);
+      for (const path of paths) if (await isIgnored(tree, path, gitOptions)) found.push(path);
       signal.throwIfAborted();
       return found;
     },

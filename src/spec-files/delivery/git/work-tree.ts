@@ -1,5 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative, sep } from 'node:path';
+import { askIgnored, fileAt, gitOutput } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import { badInput, CliError } from '../../../base/exit.ts';
 import { runGit } from '../../../base/git.ts';
@@ -57,13 +58,13 @@ export async function ignoredPaths(
   caller: Caller,
 ): Promise<readonly string[]> {
   const { root, files } = await locate(specs, paths, caller);
-  const input = files.flatMap(({ entry, target }) => [entry, target].flatMap((name) => (name ? `./${name}\0` : [])));
-  const args = ['check-ignore', '-z', '--stdin'];
-  const { code, stdout, stderr } = await runGit(root, args, { ...caller, input: input.join('') });
-  // Exit code 1: no path is ignored.
-  if (code !== 0 && code !== 1) throw new CliError(`Cannot tell which files git ignores in ${specs}: ${stderr}`);
-  const ignored = stdout.toString().split('\0');
-  const isIgnored = (name: string | null): boolean => name === null || ignored.includes(`./${name}`);
+  const ignored = await askIgnored(
+    root,
+    files.flatMap(({ entry, target }) => [entry, target].flatMap((name) => name || [])),
+    caller,
+  );
+  if (!ignored.ok) throw new CliError(`Cannot tell which files git ignores in ${specs}: ${ignored.problem.stderr}`);
+  const isIgnored = (name: string | null): boolean => name === null || ignored.value.includes(name);
   return files.filter(({ entry, target }) => isIgnored(entry) || isIgnored(target)).map(({ path }) => path);
 }
 
@@ -72,8 +73,8 @@ export async function filesAt(specs: string, commit: string, paths: readonly str
   const { root, files } = await locate(specs, paths, caller);
   const found: Record<string, string> = {};
   for (const { path, target } of files) {
-    const result = target && (await runGit(root, ['cat-file', '--filters', `${commit}:${target}`], caller));
-    if (result && result.code === 0) found[path] = encodeFile(result.stdout);
+    const content = target && (await fileAt(root, commit, target, caller));
+    if (content) found[path] = encodeFile(content);
   }
   return found;
 }
@@ -131,7 +132,7 @@ export async function readRemoteFiles(
   const attributes = parseFilters(await git(root, CHECK_FILTERS, caller, names.map((name) => `${name}\0`).join('')));
   const stored: Record<string, string> = {};
   for (const name of names)
-    stored[name] = encodeFile((await runGit(root, ['cat-file', 'blob', `${commit}:${name}`], caller)).stdout);
+    stored[name] = encodeFile((await gitOutput(root, ['cat-file', 'blob', `${commit}:${name}`], caller)) ?? '');
   try {
     assertUnfiltered(stored, Object.fromEntries(names.map((name, i) => [name, attributes[i] ?? ''])));
   } catch (error) {

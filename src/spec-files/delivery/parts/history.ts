@@ -1,9 +1,7 @@
 import { relative, sep } from 'node:path';
+import { fileAt, gitLines, isAncestor, realPathOf, repositoryOf } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
-import { runGit } from '../../../base/git.ts';
 import { decodeText } from '../../../base/text-file.ts';
-import { realPathOf, repositoryOf } from '../../ask-git.ts';
-import { gitLines } from '../../git-history.ts';
 import type { LocatedSpec } from '../../spec-files.ts';
 import { type Parts, partsIn } from './spec-parts.ts';
 
@@ -32,9 +30,8 @@ export function historyOf<T>(path: string, parse: (bytes: Buffer) => T | null, c
   if (root === null) return { at: async () => null, hadSince: never, committedSince: never, changedSince: never };
   const name = relative(root, real).split(sep).join('/');
   const at = onceForEach(async (commit) => {
-    const args = ['cat-file', '--filters', '--end-of-options', `${commit}:${name}`];
-    const { code, stdout } = await runGit(root, args, caller);
-    return code === 0 ? parse(stdout) : null;
+    const content = await fileAt(root, commit, name, caller);
+    return content && parse(content);
   });
   const commitsOf = onceForEach(async (tip) => {
     const args = ['rev-list', `--max-count=${MAX_VERSIONS}`, '--timestamp', '--parents', tip, '--', name];
@@ -83,8 +80,7 @@ export function ancestryOf(directory: string, caller: Caller, unlikely: readonly
       present ??= gitLines(directory, ['rev-list', '--no-walk', '--ignore-missing', ...batch, '--'], caller);
       if ((await present)?.includes(commit) === false) return false;
     }
-    const args = ['merge-base', '--is-ancestor', '--end-of-options', commit, tip];
-    return (await gitLines(directory, args, caller)) !== null;
+    return isAncestor(directory, commit, tip, caller);
   });
 }
 

@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
+import { realPathOf, repositoryOf } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import type { Paths } from '../../../model/paths.ts';
 import { isReleased } from '../../../model/stack-source.ts';
-import { realPathOf, repositoryOf } from '../../ask-git.ts';
 import { searchHistory } from '../../git-history.ts';
 import type { LocatedSpec } from '../../spec-files.ts';
 import { entryIn } from '../releases.ts';

@@ -1,9 +1,9 @@
 import { z } from 'zod';
+import { gitLines } from '../../../base/ask-git.ts';
 import type { Caller, TimedCaller } from '../../../base/caller.ts';
 import { parseJson } from '../../../base/parse-json.ts';
 import type { FileSet, Files } from '../../../model/installed/file-set.ts';
 import type { Paths } from '../../../model/paths.ts';
-import { gitLines } from '../../git-history.ts';
 import { repositoryDigestsOf } from '../../git-remote.ts';
 import type { LocatedSpec } from '../../spec-files.ts';
 import { decodeFile, encodeFile, isProjectPath, projectPath, specIn } from '../cluster-files.ts';

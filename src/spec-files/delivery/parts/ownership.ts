@@ -1,9 +1,9 @@
 import { relative } from 'node:path';
+import { realPathOf, repositoryOf } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import { parseJson } from '../../../base/parse-json.ts';
 import type { Files } from '../../../model/installed/file-set.ts';
 import { isReleased, type StackSource, stackSourceSchema } from '../../../model/stack-source.ts';
-import { realPathOf, repositoryOf } from '../../ask-git.ts';
 import { placeDigestOf, repositoryDigestsOf } from '../../git-remote.ts';
 import type { LocatedSpec } from '../../spec-files.ts';
 import { decodeFile } from '../cluster-files.ts';
