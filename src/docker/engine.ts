@@ -6,6 +6,7 @@ import { inspect } from 'node:util';
 import type Docker from 'dockerode';
 import type { Clock } from '../base/clock.ts';
 import { withTimeout } from '../base/limit.ts';
+import { isNewerMinor } from '../base/versions.ts';
 import { EngineError } from './engine-error.ts';
 
 /**
@@ -192,11 +193,7 @@ async function ping(docker: Docker, signal: AbortSignal): Promise<string> {
 }
 
 const prefixOf = ({ usesEngineApi }: EngineCall, engineVersion: string): string =>
-  `/v${usesEngineApi || isOlderApi(engineVersion, SUPPORTED_API.highest) ? engineVersion : SUPPORTED_API.highest}`;
-
-/** All versions are 1.x. */
-const isOlderApi = (a: string, b: string): boolean => minor(a) < minor(b);
-const minor = (version: string): number => Number(version.split('.')[1] ?? 0);
+  `/v${usesEngineApi || isNewerMinor(SUPPORTED_API.highest, engineVersion) ? engineVersion : SUPPORTED_API.highest}`;
 
 function toEngineError(error: unknown): unknown {
   const { statusCode, json, message } = error as { statusCode?: number; json?: { message?: string }; message: string };

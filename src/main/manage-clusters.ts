@@ -2,6 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import process from 'node:process';
 import { type EventSink, fanOut } from '../base/events.ts';
 import { runProgram } from '../base/run-program.ts';
+import { minorOf } from '../base/versions.ts';
 import { createBackupListings } from '../controller/backup-listings.ts';
 import { createBackupStores } from '../controller/backup-stores.ts';
 import { type ControllerEnd, type ControllerOptions, runController } from '../controller/loop/controller.ts';
@@ -142,7 +143,7 @@ export async function withControllerParts<T>(
   const providerList: readonly Provider[] = Object.values(providers);
   const knownProviders = await statuses.list(({ status }) => status.provider ?? '');
   const parser = createParser({ timeoutMs: PARSE_TIMEOUT_MS, clock });
-  const writer = version.split('.').slice(0, 2).join('.');
+  const writer = minorOf(version);
   const followedImages = createFollowedImages(resolveTag, createLogins(runProgram, process.env), {
     clock,
     random: random.next,

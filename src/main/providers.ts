@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { EventSink } from '../base/events.ts';
 import { CliError } from '../base/exit.ts';
+import { minorOf } from '../base/versions.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import { usesExistingMachines } from '../model/provider-traits.ts';
 import type { NodeConnector, Provider } from '../providers/provider.ts';
@@ -21,7 +22,7 @@ export async function buildProvider(kind: ProviderKind, deps: ProviderDeps, log?
     }
     case 'aws': {
       const { createAwsProvider } = await import('../providers/aws/provider.ts');
-      const writer = deps.version.split('.').slice(0, 2).join('.');
+      const writer = minorOf(deps.version);
       const { table = 'skep', specs, variable, region } = deps;
       return createAwsProvider({
         owner,

@@ -8,6 +8,7 @@ import { createTermination } from '../agent/termination/termination.ts';
 import { runTaskGroup } from '../base/concurrency.ts';
 import type { EventSink } from '../base/events.ts';
 import { ok, type Result } from '../base/result.ts';
+import { minorOf } from '../base/versions.ts';
 import type { AgentRunOptions } from '../cli/context.ts';
 import { createLogSink } from '../controller/store/log-sink.ts';
 import type { ClusterName, MachineId } from '../model/ids.ts';
@@ -47,7 +48,7 @@ export async function runSkepAgent(options: AgentRunOptions, deps: AgentRunDeps,
   const machine = identity.instanceId as MachineId;
   const { arn, address, hash } = identity;
   const client = createDynamoDb({ region: identity.region });
-  const writer = version.split('.').slice(0, 2).join('.');
+  const writer = minorOf(version);
   const table = createTable({ client, name: options.table, writer, clock, random });
   const engine = createHostEngine(dockerHost, clock);
   const node = createLocalNode({ cluster, machine, address, engine, clock, failpoint });

@@ -1,6 +1,7 @@
 import { type Clock, SLEEP_CANCELLED } from '../base/clock.ts';
 import { describeError, describeEvent, EVENTS, type EventSink } from '../base/events.ts';
 import type { Random } from '../base/random.ts';
+import { minorOf } from '../base/versions.ts';
 import type { TableStateAccess } from '../cli/context.ts';
 import type { LocatedLease } from '../model/lease.ts';
 import { createDynamoDb } from '../providers/aws/dynamodb.ts';
@@ -39,7 +40,7 @@ export function openTableState(
   owner: string,
   { clock, random, version, region }: TableStateDeps,
 ): TableState {
-  const writer = version.split('.').slice(0, 2).join('.');
+  const writer = minorOf(version);
   const location = region === undefined ? {} : { region };
   const client = createDynamoDb(location);
   // This client does not retry, because a late retry could renew a lease that its holder has already given up.

@@ -1,9 +1,8 @@
 import { z } from 'zod';
+import { compareVersions, isNewerMinor } from '../base/versions.ts';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import { SKEP } from './commands.ts';
 import { commandStep, type NextStep } from './diagnosis.ts';
-import { isNewerMinor } from './installed/writer-version.ts';
-import { compareVersions } from './swarm/engine-bugs.ts';
 
 /**
  * The oldest minor version of the AWS agent that this controller works with. Raise it when the controller needs a field

@@ -1,4 +1,5 @@
-import { isNewerMinor, VERSION_PROBATION_MS } from '../model/installed/writer-version.ts';
+import { isNewerMinor } from '../base/versions.ts';
+import { VERSION_PROBATION_MS } from '../model/installed/writer-version.ts';
 import { formatUtcTime, fromIsoTime } from '../model/iso-time.ts';
 import { SCOPED_REQUESTS_VERSION } from '../model/status/scoped-requests.ts';
 import { readController, readStatus } from './status-files.ts';

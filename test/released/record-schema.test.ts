@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { isNewerMinor } from '../../src/model/installed/writer-version.ts';
+import { isNewerMinor } from '../../src/base/versions.ts';
 import { recordSchema } from '../../src/model/record.ts';
 import { fieldsOf } from '../support/release/schema-fields.ts';
 

@@ -1,8 +1,8 @@
+import { isNewerMinor } from '../../base/versions.ts';
 import { isDeclaredStopped } from '../../controller/plan/stacks/health/stopped-services.ts';
 import { servicesBehind } from '../../controller/plan/stacks/stack-plan.ts';
 import { shownUrlOf } from '../../model/cluster-spec/http-checks-schema.ts';
 import { composeKeyOf } from '../../model/compose-key.ts';
-import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { isDownOnPurpose } from '../../model/sites/http-check.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';

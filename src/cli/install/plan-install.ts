@@ -1,4 +1,5 @@
 import { badInput, CliError } from '../../base/exit.ts';
+import { compareVersions } from '../../base/versions.ts';
 import { probeReachability, type Reachability, unreachedTargets } from '../../install/managers/access.ts';
 import { findCopies, type Managers, restoreEntryAdvice } from '../../install/managers/find-copies.ts';
 import { checkGitAccess } from '../../install/managers/git-access.ts';
@@ -177,7 +178,7 @@ async function chooseReleases(
     releases.set(target, release);
     targets.push({ server, release });
     const installed = versionOfRelease(server.copy?.current ?? '0');
-    if (archives.length === 0 && installed.localeCompare(release.version, 'en', { numeric: true }) > 0)
+    if (archives.length === 0 && compareVersions(release.version, installed) < 0)
       throw badInput(
         `${server.name} runs skep ${installed}, which is newer than this skep (${release.version}). Upgrade this one, or pass --archive to downgrade the managers.`,
       );

@@ -1,5 +1,6 @@
 import { confirm } from '../../base/confirm.ts';
 import { badInput, CliError } from '../../base/exit.ts';
+import { isNewerMinor } from '../../base/versions.ts';
 import { managerDestination } from '../../install/managers/manager-files.ts';
 import { deliverQueuedRequests } from '../../install/managers/queued-requests.ts';
 import { restoreCurrentFiles } from '../../install/managers/restore-files.ts';
@@ -8,7 +9,7 @@ import { updateRoutes } from '../../install/managers/update-routes.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { CopyReport } from '../../model/installed/copy-report.ts';
 import type { Files } from '../../model/installed/file-set.ts';
-import { isNewerMinor, VERSION_PROBATION_MS } from '../../model/installed/writer-version.ts';
+import { VERSION_PROBATION_MS } from '../../model/installed/writer-version.ts';
 import type { Paths } from '../../model/paths.ts';
 import { hasPathsOrRedirects } from '../../model/sites/route.ts';
 import { printable } from '../../report/printable.ts';

@@ -1,3 +1,4 @@
+import { compareVersions } from '../../base/versions.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Desired } from '../../model/desired.ts';
 import { type Advice, commandStep, remediedBy } from '../../model/diagnosis.ts';
@@ -7,7 +8,7 @@ import type { Observed } from '../../model/observed.ts';
 import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Notice } from '../../model/status/status.ts';
-import { compareVersions, engineBugOf } from '../../model/swarm/engine-bugs.ts';
+import { engineBugOf } from '../../model/swarm/engine-bugs.ts';
 import { nodesOf } from '../plan/nodes.ts';
 
 /** Maximum number of nodes named in a message. */

@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import type { Lease, LocatedLease } from '../../model/lease.ts';
-import { PLACEHOLDER_HOLDER_PREFIX } from '../loop/lease-times.ts';
+import { isSameLease, PLACEHOLDER_HOLDER_PREFIX } from '../loop/lease-times.ts';
 import { createSqliteFile, inodeAt } from './sqlite-file.ts';
 
 export interface SqliteLease extends LocatedLease {
@@ -117,9 +117,4 @@ function readRow(db: Database.Database, isOwnLocation: (row: LocationRow) => boo
     released: row.released === 1,
     ...(isNew && { holder: `${PLACEHOLDER_HOLDER_PREFIX}${row.holder}` }),
   };
-}
-
-function isSameLease(a: Lease | null, b: Lease | null): boolean {
-  if (!a || !b) return a === b;
-  return a.holder === b.holder && a.term === b.term && a.renewals === b.renewals && a.released === b.released;
 }

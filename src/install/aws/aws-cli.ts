@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Caller } from '../../base/caller.ts';
+import { compareVersions } from '../../base/versions.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 
@@ -22,7 +23,7 @@ export async function awsCliProblem({ env, signal }: Caller): Promise<string | n
       timeout: VERSION_TIMEOUT_MS,
     });
     const [, version] = /aws-cli\/([\d.]+)/.exec(stdout + stderr) ?? [];
-    const isTooOld = version !== undefined && version.localeCompare(MIN_AWS_CLI, 'en', { numeric: true }) < 0;
+    const isTooOld = version !== undefined && compareVersions(version, MIN_AWS_CLI) < 0;
     return isTooOld ? `this computer has version ${version}` : null;
   } catch (error) {
     signal.throwIfAborted();

@@ -1,8 +1,8 @@
 import { CliError } from '../../base/exit.ts';
+import { isNewerMinor } from '../../base/versions.ts';
 import { type ControllerOutputs, controllerStack } from '../../model/aws-controller.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { headOf } from '../../model/installed/file-set.ts';
-import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import {
   collectClusterFiles,
   describeChanges,

@@ -1,11 +1,11 @@
 import { CliError } from '../../base/exit.ts';
+import { compareVersions, isNewerMinor, minorOf } from '../../base/versions.ts';
 import { agentVersionOf, newestControllerFor } from '../../model/agent-version.ts';
 import { controllerStack, FILE_SET_KEY } from '../../model/aws-controller.ts';
 import { parseFile } from '../../model/cluster-spec/parse.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { filesOf } from '../../model/installed/file-set.ts';
-import { isNewerMinor, minorOf } from '../../model/installed/writer-version.ts';
 import { untestedVersionNotes } from '../../model/swarm/engine-releases.ts';
 import type { AwsBucket, AwsStack, AwsTable } from '../../providers/aws-account.ts';
 import { hostKeyStep } from '../../spec-files/delivery/git/source.ts';
@@ -240,7 +240,7 @@ function accountSteps(stack: AwsStack | null, table: string): readonly string[] 
 
 function upgradeStep({ parameters }: AwsStack, { release, image }: NonNullable<LaunchPlan['version']>): string | null {
   const running = versionOfRelease(parameters.Release ?? '');
-  const isOlder = release.version.localeCompare(running, 'en', { numeric: true }) < 0;
+  const isOlder = compareVersions(release.version, running) < 0;
   const direction = isOlder ? ', which is a downgrade' : '';
   const changes = [
     ...(parameters.Release === release.id ? [] : [`skep ${parameters.Release} → ${release.id}${direction}`]),

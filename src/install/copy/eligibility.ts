@@ -1,8 +1,8 @@
+import { isNewerMinor } from '../../base/versions.ts';
 import { SKEP } from '../../model/commands.ts';
 import { lostManagersIn } from '../../model/hosts/lost.ts';
 import { type FileSetHead, fileSetId } from '../../model/installed/file-set.ts';
 import { machineOfCopy, type SharedState } from '../../model/installed/shared-state.ts';
-import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { type ClusterRecord, compareRecordVersions } from '../../model/record.ts';
 import { NotAManagerError } from '../../providers/installed.ts';
 import type { Peer } from './peer-watch.ts';

@@ -1,8 +1,9 @@
 import { describeError } from '../../base/events.ts';
 import { withTimeout } from '../../base/limit.ts';
+import { minorOf } from '../../base/versions.ts';
 import type { Leadership } from '../../controller/loop/lease.ts';
 import { sleepUnlessAborted } from '../../controller/loop/lease-times.ts';
-import { createWriterChoice, minorOf } from '../../model/installed/writer-version.ts';
+import { createWriterChoice } from '../../model/installed/writer-version.ts';
 import type { Appointment } from './appointment.ts';
 import type { ControllerRun, CopyOptions } from './copy-options.ts';
 import { type CopyFacts, defersToObserver, exclusionOf, otherLeaderOf, reasonToResign } from './eligibility.ts';

@@ -1,10 +1,10 @@
 import type { Clock } from '../../base/clock.ts';
 import { CliError } from '../../base/exit.ts';
+import { isNewerMinor } from '../../base/versions.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import type { Files } from '../../model/installed/file-set.ts';
-import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { usesSops } from '../../spec-files/delivery/cluster-files.ts';
 import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
 import { findCopies, type Managers } from './find-copies.ts';

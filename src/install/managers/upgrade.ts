@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { CliError } from '../../base/exit.ts';
+import { isNewerMinor } from '../../base/versions.ts';
 import { ON_SERVER } from '../../model/commands.ts';
-import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { type Copies, findCopies, type Managers } from './find-copies.ts';
 import { type SkepRelease, versionOfRelease } from './release-source.ts';
 import { failuresOf, runOnServer } from './server-scripts.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { isNewerMinor } from '../installed/writer-version.ts';
+import { isNewerMinor } from '../../base/versions.ts';
 import { flag, optional, type Stored } from '../stored.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 import { dataDiskOf } from './data-disks.ts';

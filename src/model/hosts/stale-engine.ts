@@ -1,5 +1,5 @@
+import { compareVersions } from '../../base/versions.ts';
 import type { EngineView } from '../observed.ts';
-import { compareVersions } from '../swarm/engine-bugs.ts';
 import { LABEL } from '../swarm/labels.ts';
 import type { ListedMember } from './observed-host.ts';
 

@@ -1,6 +1,6 @@
+import { compareVersions } from '../../base/versions.ts';
 import type { NodeId } from '../ids.ts';
 import type { NetworkFindings, NetworkServer, NetworkService, SwarmNetworks } from '../network.ts';
-import { compareVersions } from '../swarm/engine-bugs.ts';
 import type { DataPlane, HostFirewall, VirtualService } from './data-plane.ts';
 
 /** Time for a new task to propagate to all servers. Measured: all knew of it after 12 s. */

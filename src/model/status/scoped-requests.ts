@@ -1,4 +1,4 @@
-import { isNewerMinor } from '../installed/writer-version.ts';
+import { isNewerMinor } from '../../base/versions.ts';
 import type { ClusterStatus } from './status.ts';
 
 /** The first version that knows the subject of a retry, and the target, services and cancellation of a rollback. */

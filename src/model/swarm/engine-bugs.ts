@@ -1,3 +1,5 @@
+import { compareVersions } from '../../base/versions.ts';
+
 /** Docker releases with known Swarm bugs, according to the release notes and source. */
 
 interface Releases {
@@ -52,18 +54,3 @@ export function describeEngineBug(version: string): string | null {
 
 export const isInReleaseRange = ({ from, until }: Releases, version: string): boolean =>
   compareVersions(version, from) >= 0 && compareVersions(version, until) < 0;
-
-/** Compares versions numerically. Negative if `a` is older. An `a` such as `28.2` means the latest 28.2 release. */
-export function compareVersions(a: string, b: string): number {
-  const left = numbersOf(a);
-  const right = numbersOf(b);
-  for (const i of [0, 1, 2]) {
-    const leftPart = left[i] ?? Number.MAX_VALUE;
-    const rightPart = right[i] ?? 0;
-    if (leftPart !== rightPart) return leftPart - rightPart;
-  }
-  return 0;
-}
-
-const numbersOf = (version: string): readonly number[] =>
-  (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '').split('.').map(Number);

@@ -1,4 +1,4 @@
-import { compareVersions } from './engine-bugs.ts';
+import { compareVersions } from '../../base/versions.ts';
 
 /** Changes of Docker that affect running services, and that no check of a rollout notices. */
 const CHANGES = [

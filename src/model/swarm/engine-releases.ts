@@ -1,4 +1,5 @@
-import { compareVersions, engineBugOf } from './engine-bugs.ts';
+import { compareVersions } from '../../base/versions.ts';
+import { engineBugOf } from './engine-bugs.ts';
 
 /** Which Docker a new cluster gets. These defaults are written into a new spec, so changing them changes no existing cluster. */
 

@@ -1,4 +1,5 @@
-import { compareVersions, hasRaftChunkBug } from './engine-bugs.ts';
+import { compareVersions } from '../../base/versions.ts';
+import { hasRaftChunkBug } from './engine-bugs.ts';
 import type { RaftLogOptions } from './swarm-view.ts';
 
 /**

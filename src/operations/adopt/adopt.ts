@@ -1,5 +1,6 @@
 import { dirname, join, relative } from 'node:path';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
+import { minorOf } from '../../base/versions.ts';
 import type { PlanFacts } from '../../controller/plan/situation.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
@@ -183,7 +184,7 @@ const controllerOffer = (name: string, isControllerRunning: boolean): readonly s
 
 /** Planner facts for a cluster that no controller has managed yet. */
 export function initialPlanFacts(owner: string, { clock, version }: DialogDeps): PlanFacts {
-  const writer = version.split('.').slice(0, 2).join('.');
+  const writer = minorOf(version);
   const now = clock.now();
   return { owner, term: 0, writer, listedAt: now, deletionsLastHour: 0, maxDeletions: 1, unreachableSince: null };
 }

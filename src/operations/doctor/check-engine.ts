@@ -1,3 +1,4 @@
+import { isNewerMinor } from '../../base/versions.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { ON_CONTROLLER_HOST, ON_SERVER } from '../../model/commands.ts';
 import type { DoctorFinding } from '../../model/finding.ts';
@@ -57,16 +58,13 @@ function unreachableFinding({ why, isApiIncompatible }: Extract<EngineProbeResul
   return errorFinding('engine', `no Docker engine is reachable (${why})`, `${remediation}; ${NO_ENGINE_HINT}`);
 }
 
-/** All API versions are 1.x. */
-const minor = (version: string): number => Number(version.split('.')[1] ?? 0);
-
 function checkApiVersion({ api: engineApi, clientApi: skepApi }: EngineFacts): DoctorFinding {
   const ranges = `the engine supports ${engineApi.lowest} to ${engineApi.highest}, skep ${skepApi.lowest} to ${skepApi.highest}`;
-  if (minor(engineApi.highest) < minor(skepApi.lowest))
+  if (isNewerMinor(skepApi.lowest, engineApi.highest))
     return errorFinding('api', `the engine is too old: ${ranges}`, 'use Docker 20.10 or later');
-  if (minor(engineApi.lowest) > minor(skepApi.highest))
+  if (isNewerMinor(engineApi.lowest, skepApi.highest))
     return errorFinding('api', `the engine is too new: ${ranges}`, 'upgrade skep');
-  const negotiated = minor(engineApi.highest) < minor(skepApi.highest) ? engineApi.highest : skepApi.highest;
+  const negotiated = isNewerMinor(skepApi.highest, engineApi.highest) ? engineApi.highest : skepApi.highest;
   return ok('api', `skep uses API ${negotiated} (${ranges})`);
 }
 

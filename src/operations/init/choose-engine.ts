@@ -1,5 +1,6 @@
+import { compareVersions } from '../../base/versions.ts';
 import { engineVersionMismatch, isNewerThanDeclared } from '../../model/hosts/stale-engine.ts';
-import { compareVersions, engineBugOf } from '../../model/swarm/engine-bugs.ts';
+import { engineBugOf } from '../../model/swarm/engine-bugs.ts';
 import { DEFAULT_DOCKER_SERIES, defaultReleaseAmong, seriesOf } from '../../model/swarm/engine-releases.ts';
 import { assertNone, type InitFacts, refusal } from './facts.ts';
 

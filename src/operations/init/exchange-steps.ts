@@ -1,9 +1,9 @@
+import { compareVersions } from '../../base/versions.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { isBind } from '../../model/data/volumes.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { filesOf } from '../../model/installed/file-set.ts';
-import { compareVersions } from '../../model/swarm/engine-bugs.ts';
 import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
 import type { InstalledController } from './installed-controller.ts';
 

@@ -1,13 +1,13 @@
 import { z } from 'zod';
 import type { Clock } from '../../base/clock.ts';
 import { parseJson } from '../../base/parse-json.ts';
+import { compareVersions } from '../../base/versions.ts';
 import { FAILOVER, findCopies, type ManagerCopy, type Managers } from '../../install/managers/find-copies.ts';
 import { readFileSet } from '../../install/managers/manager-files.ts';
 import { SKEP, withName } from '../../model/commands.ts';
 import type { FileSet } from '../../model/installed/file-set.ts';
 import { isStatusFile } from '../../model/status/is-status-file.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { compareVersions } from '../../model/swarm/engine-bugs.ts';
 import type { InitDeps } from './connect.ts';
 import { refusal } from './facts.ts';
 

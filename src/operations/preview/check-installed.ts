@@ -1,10 +1,10 @@
 import { CliError } from '../../base/exit.ts';
+import { isNewerMinor } from '../../base/versions.ts';
 import { planCluster } from '../../controller/plan/plan-cluster.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { ClusterRecord } from '../../model/record.ts';

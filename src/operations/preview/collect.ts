@@ -1,5 +1,6 @@
 import { dirname, resolve, sep } from 'node:path';
 import { badInput } from '../../base/exit.ts';
+import { minorOf } from '../../base/versions.ts';
 import type { PlanFacts } from '../../controller/plan/situation.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Declared } from '../../model/declared.ts';
@@ -302,7 +303,7 @@ const sourceOf = ({ file, document }: LocatedSpec) => ({ path: file.shown, line:
 
 /** The facts that the cluster's current controller would plan with. */
 function factsOf(observed: Observed, owner: string, { version }: PreviewDeps): PlanFacts {
-  const writer = version.split('.').slice(0, 2).join('.');
+  const writer = minorOf(version);
   const term = recordOf(observed)?.term ?? 1;
   return { owner, term, writer, listedAt: observed.now, deletionsLastHour: 0, maxDeletions: 1, unreachableSince: null };
 }

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { compareVersions } from '../../../src/base/versions.ts';
 import { diagnoseNetwork } from '../../../src/model/network/diagnose.ts';
-import { compareVersions } from '../../../src/model/swarm/engine-bugs.ts';
 import { hasUnknownInternals } from '../../../src/model/swarm/engine-releases.ts';
 import { readRecording, replay } from '../../support/vm-lab/recordings.ts';
 

@@ -1,3 +1,4 @@
+import { isNewerMinor } from '../../../base/versions.ts';
 import { INSTANCE_LEASE_PLACE, runsOnInstance } from '../../../model/aws-controller.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { Declared } from '../../../model/declared.ts';
@@ -29,12 +30,8 @@ export function otherWriter(
   record: ClusterRecord,
   facts: Pick<PlanFacts, 'writer' | 'term' | 'keeper' | 'takesOver'> & { readonly isResumed?: boolean },
 ): Hold | null {
-  const versionRank = (text: string): number => {
-    const [major = '0', minor = '0'] = text.split('.');
-    return Number(major) * 1_000 + Number(minor);
-  };
   const what = 'all changes';
-  if (versionRank(record.writer) > versionRank(facts.writer)) {
+  if (isNewerMinor(record.writer, facts.writer)) {
     const why = `the cluster record was last written by skep ${record.writer}, and this is ${facts.writer}`;
     return { reason: 'NewerWriter', what, why, ...clearedBy('run the newer version of skep') };
   }

@@ -1,7 +1,7 @@
+import { compareVersions } from '../../../base/versions.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import type { ClusterView } from '../../../model/observed.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
-import { compareVersions } from '../../../model/swarm/engine-bugs.ts';
 
 /**
  * A warning for restoring a backup onto an older Docker version, which is not guaranteed to read all of it. Null if the

@@ -7,8 +7,8 @@ import {
   UpdateTableCommand,
 } from '@aws-sdk/client-dynamodb';
 import { mapLimit } from '../../../base/concurrency.ts';
+import { minorOf } from '../../../base/versions.ts';
 import type { ClusterName, SwarmId } from '../../../model/ids.ts';
-import { minorOf } from '../../../model/installed/writer-version.ts';
 import { decodeRecord } from '../../../model/record-size.ts';
 import type { AwsTable } from '../../aws-account.ts';
 import { createTableFiles } from '../table/files.ts';

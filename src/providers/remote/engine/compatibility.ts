@@ -1,5 +1,6 @@
+import { compareVersions } from '../../../base/versions.ts';
 import { DISABLE_LIVE_RESTORE, ON_SERVER } from '../../../model/commands.ts';
-import { compareVersions, describeEngineBug, isInReleaseRange } from '../../../model/swarm/engine-bugs.ts';
+import { describeEngineBug, isInReleaseRange } from '../../../model/swarm/engine-bugs.ts';
 
 /** What skep knows about a host before it changes the host's engine. */
 export interface CompatibilityFacts {
