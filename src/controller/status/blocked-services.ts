@@ -1,7 +1,7 @@
 import { blockedCause, isBlockable } from '../../model/service/blocked.ts';
 import type { ServiceStatus } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { servicesOf } from '../plan/stacks/diff/differences.ts';
+import { servicesOf } from '../../model/swarm/stack-services.ts';
 import { excusedUntil } from '../plan/stacks/health/crashes.ts';
 import { requiredBy, type StackServices } from '../plan/stacks/health/outages.ts';
 import { stoppedForDataOperation } from '../plan/stacks/stacks.ts';

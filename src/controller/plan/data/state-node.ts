@@ -2,11 +2,11 @@ import { colocatedUsers, isFreelyPlaced } from '../../../model/data/colocation.t
 import type { DataUser } from '../../../model/data/data-users.ts';
 import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
 import type { ObservedStack } from '../../../model/stack.ts';
+import { servicesOf } from '../../../model/swarm/stack-services.ts';
 import type { Member } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks } from '../drains/placement.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
-import { servicesOf } from '../stacks/diff/differences.ts';
 import { changeOf, type DataChange } from './change.ts';
 import { chooseNode, type DataGroup, fitsOn, groupOf } from './groups.ts';
 import { locate } from './locate.ts';

@@ -5,6 +5,7 @@ import type { Drift } from '../../../model/plan.ts';
 import { filesHashOf, type ObservedStack, type StackState } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import type { StackStep, Step } from '../../../model/step.ts';
+import { servicesOf } from '../../../model/swarm/stack-services.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { describePhase } from '../backups/outcome.ts';
 import { stateNodeNotices } from '../data/state-node.ts';
@@ -16,7 +17,6 @@ import { imageNoticesOf, lostImageNoticesOf, withLostImages } from './checks/ima
 import { undoneReleaseHold, unusableFilesPlan, withUndoneRelease } from './checks/release-hold.ts';
 import { advanceDeployment } from './deployment/deployment.ts';
 import { deploymentStatusOf } from './deployment/deployment-record.ts';
-import { servicesOf } from './diff/differences.ts';
 import { taskCountsOf } from './health/health.ts';
 import { withRecyclingWorkers } from './health/recycling-workers.ts';
 import { withBackupResults } from './jobs/backup-first.ts';

@@ -1,10 +1,10 @@
 import type { StackState } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
+import { servicesOf } from '../../../../model/swarm/stack-services.ts';
 import type { Admission } from '../../data/admit.ts';
 import type { handOverOf } from '../../data/one-writer.ts';
 import type { LiveSituation } from '../../situation.ts';
 import { hasStarted } from '../deployment/progress.ts';
-import { servicesOf } from '../diff/differences.ts';
 import { inheritedDrift, inheritedDriftHold } from '../drift/baseline.ts';
 import { oldTaskHold } from '../health/old-tasks.ts';
 import { awaitingJobs, isJobRunning, unfinishedJobs } from '../jobs/one-shot.ts';

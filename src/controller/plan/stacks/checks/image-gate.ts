@@ -3,10 +3,10 @@ import { commandStep, diagnosed, type NextStep, remediedBy } from '../../../../m
 import { isShippedImage, type LostImageNotice } from '../../../../model/shipped-images.ts';
 import type { ObservedStack, StackState } from '../../../../model/stack.ts';
 import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
+import { servicesOf } from '../../../../model/swarm/stack-services.ts';
 import { confirmation } from '../../confirmation.ts';
 import { holdersOf, imagesOn, isListingImages, lastingProblemOf } from '../../image-supply.ts';
 import { isLive, type LiveSituation, type Situation, SLOW_RECHECK_MS } from '../../situation.ts';
-import { servicesOf } from '../diff/differences.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { eligibleNodesOf, eligibleUnmanagedOf } from './eligible-nodes.ts';
 

@@ -3,8 +3,8 @@ import { type Advice, commandStep, diagnosed } from '../../../../model/diagnosis
 import { proxyPortConflictOf } from '../../../../model/sites/proxy-ports.ts';
 import { PROXY_SERVICE } from '../../../../model/sites/route.ts';
 import { requiredPortsOf } from '../../../../model/stack.ts';
+import { servicesOf } from '../../../../model/swarm/stack-services.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
-import { servicesOf } from '../diff/differences.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 
 /** Holds a deployment that would take a site down, because the proxy and a service cannot both have a port. */

@@ -1,5 +1,3 @@
-import { groupedBy } from '../../../../base/grouped-by.ts';
-import { memoizeByIdentity } from '../../../../base/memoize.ts';
 import { type DataUser, declaredUserOf, userOf } from '../../../../model/data/data-users.ts';
 import { normalizeImage } from '../../../../model/image-reference.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
@@ -9,10 +7,10 @@ import {
   type DesiredService,
   type ObservedStack,
   STACK_IMAGE_LABEL,
-  STACK_LABEL,
 } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
+import { servicesOf } from '../../../../model/swarm/stack-services.ts';
 import type { ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
 import { describeJobSchedule } from '../../schedules/job-takeover.ts';
 import type { LiveSituation } from '../../situation.ts';
@@ -28,13 +26,6 @@ interface ChangedService {
   readonly name: string;
   readonly exists: boolean;
 }
-
-const servicesByStack = memoizeByIdentity((services: SwarmView['services']) =>
-  groupedBy(services, ({ labels }) => labels[STACK_LABEL]),
-);
-
-export const servicesOf = (stack: string, { services }: SwarmView): readonly ServiceView[] =>
-  servicesByStack(services).get(stack) ?? [];
 
 /** The stacks of the spec whose files are usable. */
 export const declaredStacksOf = (situation: LiveSituation): readonly StackSituation[] =>

@@ -11,8 +11,8 @@ import {
 } from '../../../../model/sites/http-check.ts';
 import { isBehindPendingRoute, routeUrlOf } from '../../../../model/sites/route.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
+import { servicesOf } from '../../../../model/swarm/stack-services.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
-import { servicesOf } from '../diff/differences.ts';
 import { currentRelease, hasRunOnce } from '../rollback/releases.ts';
 import { type StackSituation, servicesBehind } from '../stack-plan.ts';
 import { type StackServices, watchOf } from './outages.ts';
