@@ -16,11 +16,11 @@ const script = `${root}/test/env/engine`;
 /**
  * Needs root. `through` may put a proxy between controller and engine: it gets the engine's socket and answers another one.
  * `images`: what the engine holds; see test/env/engine. `env`: more variables for the controller.
- * `logLevel`: with `debug`, `steps` can read the controller's log.
+ * `skep`: the program of another built checkout. `logLevel`: with `debug`, `steps` can read the controller's log.
  */
 export async function openPlace(
   name,
-  { through = async (host) => host, images = image.split(':')[1], env = {}, logLevel = 'warn' } = {},
+  { through = async (host) => host, images = image.split(':')[1], env = {}, logLevel = 'warn', skep = program } = {},
 ) {
   const up = execFileSync(script, ['up', name, '--images', images], { encoding: 'utf8' });
   const host = /DOCKER_HOST=(\S+)/.exec(up)[1];
@@ -31,7 +31,7 @@ export async function openPlace(
   const paths = ['--specs', specs, '--status', status, '--state', state];
   const more = ['--deletion-grace', '1s', '--max-deletions', '1000', '--log-level', logLevel];
   const log = join(base, 'log');
-  const controller = spawn(process.execPath, [program, 'run', ...paths, ...more], {
+  const controller = spawn(process.execPath, [skep, 'run', ...paths, ...more], {
     cwd: root,
     env: { ...process.env, ...env, DOCKER_HOST: await through(host) },
     stdio: ['ignore', 'ignore', openSync(log, 'w')],

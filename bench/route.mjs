@@ -23,7 +23,7 @@ const HOST = 'shop.test';
 const BODY = 'hello from the shop';
 const PORTS = { skep: 443, script: 8443 };
 /** No registry listens there, so the node uses the image that it has. */
-const CADDY = 'localhost:1/caddy:test';
+const CADDY = 'localhost:1/caddy:2.11.9';
 const CADDYFILE = `{
 	admin off
 	auto_https off
@@ -39,7 +39,7 @@ docker service create --detach --no-resolve-image --name by-hand --network shop_
   --publish mode=host,published=${PORTS.script},target=443 --config Caddyfile --secret own \\
   --mount type=tmpfs,target=/tmp --env HOME=/tmp ${CADDY} caddy run --config /Caddyfile --adapter caddyfile`;
 /** Prints the number of the proxy's sockets to port 8080 (0x1F90), and the kernel's range of ephemeral ports. */
-const COUNT_PORTS = `pid=$(docker inspect --format '{{.State.Pid}}' "$(docker ps --quiet --filter name=skep-edge)")
+const COUNT_PORTS = `pid=$(docker inspect --format '{{.State.Pid}}' "$(docker ps --quiet --filter label=com.docker.swarm.service.name=skep-edge)")
 awk '$3 ~ /:1F90$/ { count++ } END { print count + 0 }' "/proc/$pid/net/tcp"
 nsenter --target "$pid" --net cat /proc/sys/net/ipv4/ip_local_port_range`;
 

@@ -30,6 +30,7 @@ const NAMES = [
   'rebuild',
   'releases',
   'route',
+  'route-changes',
   'stack-pages',
   'stacks',
   'standby',

@@ -55,6 +55,7 @@ export const EVENTS = {
   SKP332: { level: 'info', text: 'certificate renewed' },
   SKP333: { level: 'warn', text: 'certificate order failed' },
   SKP334: { level: 'info', text: 'proxy restarts' },
+  SKP335: { level: 'info', text: 'proxy reloads' },
 
   SKP401: { level: 'info', text: 'lease acquired' },
   SKP402: { level: 'info', text: 'standing by, another controller holds the lease' },

@@ -30,7 +30,7 @@ export interface Services {
   /** `conflict` if the service's version is no longer the given one. */
   update(
     cluster: ClusterName,
-    service: { readonly id: string; readonly version: number },
+    service: { readonly id: string; readonly name: string; readonly version: number },
     update: RestartUpdate,
     signal: AbortSignal,
   ): AsyncResult;

@@ -13,7 +13,7 @@ import { runAdvice } from '../support/run-advice.ts';
 
 /** One node from `skep create` on the AWS emulator, with real instances. The test shortens only the waits. */
 
-const CADDY = 'caddy:test';
+const CADDY = 'caddy:2.11.9';
 
 let aws: Awaited<ReturnType<typeof openLaunchAccount>>;
 let outside: Awaited<ReturnType<typeof startOutsideServices>>;

@@ -216,7 +216,7 @@ describe('a server whose Docker is newer than skep', () => {
     expect(await site.type('skep status')).toContain('Healthy');
     expect(updates).toContainEqual({ service: 'shop_db', keepsField: true });
     // skep declares its own proxy whole, as `docker stack deploy` declares a stack's services.
-    expect(updates.filter(({ service, keepsField }) => !keepsField && service !== PROXY_SERVICE)).toEqual([]);
+    expect(updates.filter(({ service, keepsField }) => !keepsField && !service.startsWith(PROXY_SERVICE))).toEqual([]);
   });
 });
 

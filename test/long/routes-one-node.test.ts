@@ -30,6 +30,8 @@ const orders = (): number => site.lab.logs.pebble.match(/Added order/g)?.length 
 /** Another address of loopback. */
 const labAddress = (last: number): string => site.lab.address.replace(/\d+$/, `${last}`);
 let web: object = slowService('v1');
+/** Routing to `other` changes the proxy's networks. */
+const other = { ...slowService('v1'), networks: ['other'] };
 
 async function deploy(...flags: string[]) {
   const tls = {
@@ -40,20 +42,22 @@ async function deploy(...flags: string[]) {
     deploy: { endpoint_mode: 'dnsrr' },
   };
   const configs = { tls: { content: JSON.stringify(TLS_SERVER) } };
-  const directory = await site.project({ services: { web, tls }, configs });
+  const directory = await site.project({ services: { web, tls, other }, configs, networks: { other: {} } });
   return site.skep('deploy', 'alone', directory, '--yes', '--timeout', '4m', ...flags);
 }
 
 /** Deploys a change that restarts the proxy, while another site has an open stream. */
 async function deployWithRestart(...flags: string[]) {
+  const restarts = site.events('proxy restarts').length;
   await site.openStream('a.test');
   const stopCounting = site.countRefusals('a.test');
   const result = await deploy(...flags);
   const { from, to } = await stopCounting();
   gaps.push(to - from);
   const pulls = await registry.pulls();
+  expect(site.events('proxy restarts')).toHaveLength(restarts + 1);
   expect([pulls.length > 0, pulls.filter((at) => at > from && at < to)]).toEqual([true, []]);
-  expect(result).toMatchObject({ code: 0, output: expect.stringContaining('The proxy skep-edge restarts') });
+  expect(result).toMatchObject({ code: 0, output: expect.stringContaining('a network for shop_other') });
 }
 
 beforeAll(async () => {
@@ -82,12 +86,12 @@ it('serves the site once the image is corrected', async () => {
   expect(await site.request('a.test')).toMatchObject({ body: 'v1\n' });
 });
 
-it('adds a host behind a CDN that forwards plain HTTP, and removes it', async () => {
+it('adds a host on another network behind a CDN that forwards plain HTTP, and removes it', async () => {
   cdn = await startCdn(site.lab.address, site.lab.entrance, 'plain');
   await site.lab.addRecord('cdn.test', [site.lab.address]);
   const options = { host: site.lab.address, headers: { host: 'cdn.test' }, rejectUnauthorized: false, agent: false };
   const throughCdn = async () => (await once(get(options), 'response'))[0];
-  await deployWithRestart('--route', 'cdn.test=web:8080');
+  await deployWithRestart('--route', 'cdn.test=other:8080');
   expect(await text(await throughCdn())).toBe('v1\n');
   await deployWithRestart('--remove-route', 'cdn.test');
   expect((await throughCdn()).resume().statusCode).toBe(404);
@@ -118,9 +122,9 @@ it('changes the port only with a release that runs', async () => {
   const { deploy: settings, ...service } = slowService('v2', 3000);
   const update_config = { order: 'start-first', failure_action: 'rollback' };
   web = { ...service, command: ['sh', '-c', 'exit 1'], deploy: { ...settings, update_config } };
-  const restarts = site.events('proxy restarts');
+  const reloads = site.events('proxy reloads');
   expect(await deploy('--route', 'a.test=web:3000')).toMatchObject({ code: 1 });
-  expect([(await site.request('a.test')).body, site.events('proxy restarts')]).toEqual(['v1\n', restarts]);
+  expect([(await site.request('a.test')).body, site.events('proxy reloads')]).toEqual(['v1\n', reloads]);
   web = slowService('v2', 3000);
   expect(await deploy('--route', 'a.test=web:3000')).toMatchObject({ code: 0 });
   expect(await site.request('a.test')).toMatchObject({ body: 'v2\n' });

@@ -36,20 +36,17 @@ it('gets first certificates through a CDN that redirects to HTTPS, and says when
   for (const host of HOSTS) expect(await site.request(host)).toMatchObject({ body: 'v1\n' });
 });
 
-it('renews three hosts in one restart, which sends no alert', async () => {
+it('renews three hosts without a restart or an alert', async () => {
   const before = await Promise.all(HOSTS.map((host) => site.request(host)));
-  const restarts = site.events('proxy restarts').length;
-  await site.openStream('a.test');
-  const stopCounting = site.countRefusals('a.test');
+  const tasks = await site.proxyTasks();
   for (const [index, host] of HOSTS.entries())
     await eventually(
       `${host} is renewed`,
       LIFETIME_S * 1_000,
       async () => (await site.request(host)).serialNumber !== before[index]?.serialNumber,
     );
-  await stopCounting();
   await site.until('settled', ({ routes }) => routes?.every(({ isUpdating }) => !isUpdating));
-  expect([site.events('certificate renewed').length, site.events('proxy restarts').length - restarts]).toEqual([3, 1]);
+  expect([site.events('certificate renewed').length, await site.proxyTasks()]).toEqual([3, tasks]);
   expect(alerts()).toEqual([]);
 });
 

@@ -16,7 +16,8 @@ let cdn: Awaited<ReturnType<typeof startCdn>>;
 let registry: Awaited<ReturnType<typeof startRegistry>>;
 
 const onNode = (...args: string[]) => site.cluster.engine.inNode(site.nodes[0] ?? '', ...args);
-const runningVersion = () => onNode('ps', '--filter', 'name=skep-edge', '--format', '{{.Label "version"}}');
+const runningVersion = () =>
+  onNode('ps', '--filter', 'label=com.docker.swarm.service.name=skep-edge', '--format', '{{.Label "version"}}');
 
 beforeAll(async () => {
   site = await startRoutedCluster('unseen', 19, 0);
@@ -47,7 +48,7 @@ it("renews behind a CDN that refuses skep's check, and keeps the image although 
     async () => (await site.request('a.test')).serialNumber !== before.serialNumber,
   );
   expect([cdn.blocked.requests > 0, await runningVersion()]).toEqual([true, 'first']);
-  expect(site.events('proxy restarts').at(-1)).toContain('a.test has a new certificate');
+  expect(site.events('proxy reloads').at(-1)).toContain('a.test has a new certificate');
 });
 
 it('moves to another image when a person names it', async () => {

@@ -21,7 +21,7 @@ import { addressOf, dockerVersionOn, on, plant, responds, vmLab } from '../suppo
  * The README's two commands on the server that users get: a real kernel, the default Docker, virtual IPs and the routing mesh.
  * The project has no `dnsrr`, no port in host mode and no `restart:`, and its health checks have Docker's default timing.
  * Each test continues from the one before.
- * With VM_KEEP=1 the guest stays, and a rerun with `-t 'step [4-8]'` continues there.
+ * With VM_KEEP=1 the guest stays, and a rerun with `-t 'step [4-9]'` continues there.
  */
 
 const MINUTE = 60_000;
@@ -137,6 +137,14 @@ async function expectTraffic(): Promise<void> {
     );
 }
 
+/** The path leads to the virtual IP of `api`. */
+async function expectRedirectAndPath(): Promise<void> {
+  expect([await site.get(`https://www.${DOMAIN}/`, '--location'), await site.get(`${SITE}/index.html`)]).toEqual([
+    'v3',
+    'rows',
+  ]);
+}
+
 async function expectHealthy(): Promise<void> {
   await site.type('skep wait prod --timeout 10m');
   await site.type('skep wait prod --for Deployed --timeout 10m');
@@ -180,9 +188,9 @@ describe("the README's commands on a bare server", { timeout: 40 * MINUTE }, () 
   it('step 2: get images and a certificate authority in place of the internet', async () => {
     if (isEmulated) await onServer('systemctl disable --now skep-controller');
     await importImage(at('web/service.tar'), 'service:1', ['ENTRYPOINT ["/entry"]']);
-    await importImage(site.proxyTar, 'caddy:test');
+    await importImage(site.proxyTar, 'caddy:2.11.9');
     await importServer({ importImage }, 'postgres-17');
-    editSpec((spec) => spec.setIn(['spec', 'https'], { image: `${REGISTRY}/caddy:test`, acme: site.acme }));
+    editSpec((spec) => spec.setIn(['spec', 'https'], { image: `${REGISTRY}/caddy:2.11.9`, acme: site.acme }));
     if (isEmulated) await moveControllerToLaptop();
   });
 
@@ -224,9 +232,17 @@ describe("the README's commands on a bare server", { timeout: 40 * MINUTE }, () 
     expect(await releaseUnderLoad('serve', '8080', 'v3')).toMatchObject({ code: 0 });
   });
 
+  it('step 7: add a redirect and a path with a reload, which later boots must repeat', async () => {
+    const proxyTask = () => onServer('docker service ps -q -f desired-state=running skep-edge');
+    const before = await proxyTask();
+    const output = await site.type(`${DEPLOY} --route www.${DOMAIN}=${DOMAIN} --route ${DOMAIN}/index.html=api:8080`);
+    expect([output, await proxyTask()]).toEqual([expect.stringContaining('skep-edge reloads'), before]);
+    await expectRedirectAndPath();
+  });
+
   it.each([
-    [7, 'a reboot', () => onServer('systemd-run --on-active=2 --timer-property=AccuracySec=1s systemctl reboot')],
-    [8, 'a power cut', () => vmLab(['off', 'vm1']).then(() => vmLab(['on', 'vm1']))],
+    [8, 'a reboot', () => onServer('systemd-run --on-active=2 --timer-property=AccuracySec=1s systemctl reboot')],
+    [9, 'a power cut', () => vmLab(['off', 'vm1']).then(() => vmLab(['on', 'vm1']))],
   ])('step %i: leave a server that returns by itself after %s', async (_, event, restart) => {
     const bootId = await onServer('cat /proc/sys/kernel/random/boot_id');
     await sql(`create table if not exists events (name text); insert into events values ('${event}')`);
@@ -239,6 +255,7 @@ describe("the README's commands on a bare server", { timeout: 40 * MINUTE }, () 
         await expectHealthy();
         expect(await sql('select name from events')).toContain(event);
         expect(await site.get(SITE)).toBe('v3');
+        await expectRedirectAndPath();
       },
       { timeout: 25 * MINUTE, interval: 20_000 },
     );

@@ -24,16 +24,19 @@ it('serves a service on an internal network with an ordered certificate', async 
   expect([site.events('certificate ordered').length, site.events('certificate issued').length]).toEqual([1, 1]);
 });
 
-it('holds a POST request while the service has no task, without a restart of the proxy', async () => {
+it('holds a POST request while the service has no task, and then adds a redirect without a restart of the proxy', async () => {
+  await site.lab.addRecord('www.test');
+  const proxyTasks = await site.proxyTasks();
   const restarts = site.events('proxy restarts');
   const tasks = () => site.cluster.swarm('ps', '--quiet', '--filter', 'name=shop_web');
   const old = await tasks();
   expect(old).not.toBe('');
-  const deployed = deploy('v2');
+  const deployed = deploy('v2', '--route', 'www.test=shop.test');
   await expect.poll(tasks, { interval: 100 }).not.toContain(old);
 
   expect(await site.request('shop.test', undefined, 'an order')).toMatchObject({ status: 200, body: 'an order' });
   expect(await deployed).toMatchObject({ code: 0 });
   expect([(await site.request('shop.test')).body, site.events('proxy restarts')]).toEqual(['v2\n', restarts]);
+  expect([(await site.request('www.test')).status, await site.proxyTasks()]).toEqual([308, proxyTasks]);
   expect(site.receiver.messages.flatMap(({ problems }) => problems)).toEqual([]);
 });

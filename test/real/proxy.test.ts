@@ -1,29 +1,25 @@
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, request, type Server } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
 import { type RequestOptions, request as requestOverTls } from 'node:https';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
-import { caddyConfigOf } from '../../src/controller/sites/caddy-config.ts';
-import { generatePlaceholder } from '../../src/controller/sites/certificates.ts';
 import { probeThrough } from '../../src/controller/sites/probe.ts';
 import { RESTART_TIMING } from '../../src/controller/sites/proxy-service.ts';
 import { selfCheck } from '../../src/controller/sites/self-check.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
+import { CADDY_VERSIONS, createLoopbackCaddy, httpsTools } from '../support/real-cluster/loopback-caddy.ts';
 import { startCdn } from '../support/real-cluster/stand-in-cdn.ts';
 
 /** skep's configuration in a real Caddy, on addresses of loopback and without Docker. */
 
-const tools = execFileSync(new URL('../env/https-tools.sh', import.meta.url).pathname, { encoding: 'utf8' }).trim();
 const subnet = `127.78.${randomInt(256)}`;
 const at = (host: number): string => `${subnet}.${host}`;
 const [PROXY, SERVICE, REDIRECTING, PLAIN, OTHER, DEAD, CLIENT] = [at(1), at(2), at(3), at(4), at(5), at(6), at(7)];
@@ -56,7 +52,7 @@ const cdns: { stop(): void }[] = [];
 beforeAll(async () => {
   const unused = ['-http01', '', '-https01', '', '-tlsalpn01', '', '-defaultIPv4', '', '-defaultIPv6', ''];
   const listeners = ['-dns01', `${PROXY}:8053`, '-management', `${PROXY}:8055`];
-  children.push(spawn(join(tools, 'usr/bin/pebble-challtestsrv'), [...unused, ...listeners], { stdio: 'ignore' }));
+  children.push(spawn(join(httpsTools, 'usr/bin/pebble-challtestsrv'), [...unused, ...listeners], { stdio: 'ignore' }));
   cdns.push(await startCdn(REDIRECTING, PROXY, 'redirect'), await startCdn(PLAIN, PROXY, 'plain'));
 });
 afterAll(() => {
@@ -75,31 +71,22 @@ async function obstacleOf(...addresses: string[]) {
 }
 
 describe.each([
-  ['the default version', 'bin/caddy'],
-  ['the oldest version', 'usr/bin/caddy'],
-])('%s of Caddy', (_, binary) => {
-  const folder = mkdtempSync(join(tmpdir(), 'skep-caddy-'));
-  let caddy: ChildProcess;
+  ...CADDY_VERSIONS.map(({ keepsWebSockets, ...version }) => ({ ...version, reload: { keepsWebSockets } })),
+  { name: 'without an admin socket, the default version', binary: 'bin/caddy', reload: null },
+])('$name of Caddy', ({ binary, reload }) => {
+  let caddy: ReturnType<typeof createLoopbackCaddy>;
   beforeAll(async () => {
-    const certificate = (name: string) => {
-      writeFileSync(join(folder, name), generatePlaceholder(name));
-      return { secret: { id: name, name }, fingerprint: name };
-    };
-    const config = caddyConfigOf({
-      routes: [{ host: 'shop.test', upstream: `${SERVICE}:8080`, ...certificate('shop.test') }],
-      acme: { thumbprint: 'thumb', placeholder: certificate('skep-edge.invalid') },
+    caddy = createLoopbackCaddy(binary, PROXY);
+    caddy.start({
+      routes: [{ host: 'shop.test', upstream: `${SERVICE}:8080`, ...caddy.certificate('shop.test') }],
+      acme: { thumbprint: 'thumb', placeholder: caddy.certificate('skep-edge.invalid') },
       trustedProxies: [`${PLAIN}/32`, REDIRECTING],
       shutdown: RESTART_TIMING.oneNode,
+      reload,
     });
-    const path = join(folder, 'caddy.json');
-    writeFileSync(path, config.replaceAll('/run/secrets', folder).replaceAll(/":(80|443)"/g, `"${PROXY}:$1"`));
-    caddy = spawn(join(tools, binary), ['run', '--config', path], { env: { HOME: folder }, stdio: 'ignore' });
     await eventually('Caddy listens', 60_000, () => Promise.all([send({ port: 80 }), probe('other.test')]));
   });
-  afterAll(async () => {
-    if (caddy.kill('SIGKILL')) await once(caddy, 'exit');
-    rmSync(folder, { recursive: true });
-  });
+  afterAll(() => caddy.remove());
 
   it('holds requests for longer than a check, which gets its 502', async () => {
     const body = binary === 'bin/caddy' ? 'x'.repeat(3_000_000) : '';
@@ -219,8 +206,7 @@ describe.each([
     const server = await serve((__, response) => response.write('event'));
     const stream = send().catch(() => 'closed');
     await once(server, 'request');
-    caddy.kill();
-    await once(caddy, 'exit');
+    await caddy.stop('SIGTERM');
     expect(await stream).toBe('closed');
   });
 });

@@ -11,7 +11,7 @@ import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
 import { offerPush } from '../install/deliver-edit.ts';
-import { type PushOptions, printPushResult, removalQuestion } from '../install/push.ts';
+import { type PushOptions, printPushResult, printRouteChanges, removalQuestion } from '../install/push.ts';
 import { waitUntilReady } from './wait-ready.ts';
 import { withLauncher } from './with-launcher.ts';
 
@@ -80,10 +80,7 @@ async function push(
     confirmRemoval: removalQuestion(context),
     by,
   };
-  printPushResult(
-    cluster,
-    await pushFiles(destination, request, paths, context),
-    context,
-    'the controller already has',
-  );
+  const result = await pushFiles(destination, request, paths, context);
+  printRouteChanges(result, options, context);
+  printPushResult(cluster, result, context, 'the controller already has');
 }

@@ -1,14 +1,16 @@
-import { PROXY_RESTART, routeDifferences } from '../../controller/plan/stacks/diff/route-differences.ts';
 import { renewalTimeOf } from '../../controller/sites/order-schedule.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { composeKeyOf } from '../../model/compose-key.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
 import { formatUtcTime, fromIsoTime } from '../../model/iso-time.ts';
-import { PROXY_SERVICE, routesOf, routeUrlOf } from '../../model/sites/route.ts';
+import { proxyEffectOf, proxyReloads } from '../../model/sites/proxy-effect.ts';
+import { routesOf, routeUrlOf } from '../../model/sites/route.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { observedServices } from '../../operations/deploy/observed-stack.ts';
 import { controllerSpecBefore, routeWarningsOf } from '../../operations/deploy/route-checks.ts';
+import { describeProxyChange, PROXY_RESTARTS, RESTART_EFFECT } from '../describe-proxy.ts';
 
 /** What `skep deploy` says about routes and their certificates. Pure. */
 
@@ -18,18 +20,16 @@ function locallyRenewedUrls(spec: ClusterSpec): readonly string[] {
   return routesOf(spec).flatMap((route) => (route.certificate === undefined ? routeUrlOf(route) : []));
 }
 
-const RESTART_EFFECT =
-  'Every site of the cluster then loses its open connections, and each node briefly refuses new ones.';
-
-function leavesNetwork({ stack, previous, rendered }: DeployPlan): boolean {
-  return (stack.routes ?? []).some(({ service }) => {
-    const [before = [], after = []] = [previous, rendered].map((one) => {
-      const declared = one?.file.services[service];
-      return declared && Object.keys(declared.networks ?? { default: null });
-    });
-    return before.some((network) => !after.includes(network));
-  });
+/** The keys of a service's networks. Undefined if the files do not declare it. */
+function networksIn(stack: DeployPlan['previous'], key: string): readonly string[] | undefined {
+  const service = stack?.file.services[key];
+  return service && Object.keys(service.networks ?? { default: null }).sort();
 }
+
+const leavesNetwork = ({ stack, previous, rendered }: DeployPlan): boolean =>
+  (stack.routes ?? []).some(({ service }) =>
+    networksIn(previous, service)?.some((network) => !networksIn(rendered, service)?.includes(network)),
+  );
 
 /** The ports that the stack has published so far, and that a route replaces. */
 const describeClosedPorts = ({ stack, previous }: DeployPlan): readonly string[] => [
@@ -59,17 +59,17 @@ const describeReopenedPorts = ({ stack, rendered }: DeployPlan, before: ClusterS
 
 /** For the plan. */
 export function describeRouteChanges(plan: DeployPlan): readonly string[] {
-  const { request, spec, status } = plan;
+  const { request, spec, status, stack, rendered, previous } = plan;
   const before = controllerSpecBefore(plan);
-  const lines = routeDifferences(spec, before, observedServices(status)).map(({ sign, subject, change }) =>
-    sign === '~' && subject === `service ${PROXY_SERVICE}`
-      ? `The proxy ${PROXY_SERVICE} restarts${change === PROXY_RESTART ? '' : ` (${change})`}. ${RESTART_EFFECT}`
-      : `${sign} ${subject}: ${change}`,
-  );
-  if (lines.length === 0 && leavesNetwork(plan))
-    lines.push(
-      `The proxy ${PROXY_SERVICE} restarts if it is on a network that a routed service leaves. ${RESTART_EFFECT}`,
-    );
+  function networksOf(service: string): string | undefined {
+    const key = composeKeyOf(service, stack.name);
+    const networks = key === service ? undefined : (networksIn(rendered, key) ?? networksIn(previous, key));
+    return networks?.join();
+  }
+  const facts = { services: observedServices(status), networksOf };
+  const lines = describeProxyChange(spec, before, facts);
+  if (leavesNetwork(plan) && !proxyEffectOf(spec, before, facts)?.restarts)
+    lines.push(`${PROXY_RESTARTS} if it is on a network that a routed service leaves. ${RESTART_EFFECT}`);
   lines.push(...describeClosedPorts(plan), ...describeReopenedPorts(plan, before), ...routeWarningsOf(plan));
   if (!request.routes?.length || locallyRenewedUrls(spec).length === 0) return lines;
   return [
@@ -81,8 +81,9 @@ export function describeRouteChanges(plan: DeployPlan): readonly string[] {
 /** For the result. Before a renewal is due, running the controller does not help. */
 export function describeRenewal(
   { spec }: Pick<DeployPlan, 'spec'>,
-  { httpChecks = [] }: Partial<ClusterStatus> = {},
+  status: Partial<ClusterStatus> = {},
 ): readonly string[] {
+  const { httpChecks = [] } = status;
   const urls = locallyRenewedUrls(spec);
   const [first] = httpChecks
     .flatMap(({ url, certificateValidFrom: from, certificateExpiresAt: to }) =>
@@ -90,8 +91,9 @@ export function describeRenewal(
     )
     .sort((a, b) => a.validTo - b.validTo);
   if (!first) return [];
-  // The controller may not run during a maintenance window, for which an earlier renewal would wait.
-  const stage = spec.spec.maintenance.windows.length > 0 ? 'urgent' : 'due';
+  // A renewal that restarts the proxy waits for a maintenance window, during which the controller may not run.
+  const stage =
+    spec.spec.maintenance.windows.length > 0 && !proxyReloads(observedServices({ status })) ? 'urgent' : 'due';
   const [due, expiry] = [renewalTimeOf(first, stage), first.validTo].map(formatUtcTime);
   return [
     `The controller on this computer must run between ${due} and ${expiry}, or the certificate of ${first.url} expires.`,

@@ -20,6 +20,7 @@ import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { annotateDifferences } from '../annotate.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
+import { describePushedRoutes } from '../describe-proxy.ts';
 import { operatorOf } from '../operator.ts';
 import { waitForCopy } from '../remote/find-leader.ts';
 import { handoverCheck } from './check-handover.ts';
@@ -88,12 +89,23 @@ export async function push(
   };
   const result = await pushFiles(managerDestination(opened, machine), request, paths, context);
   await deliverQueuedRequests(opened, machine, paths, context);
+  printRouteChanges(result, options, context);
   printPushResult(cluster, result, context);
   if (reminder.length > 0) print(context, reminder);
   for (const failure of failures) printStderr(context, printable(failure));
   if (failures.length > 0)
     printStderr(context, `The managers cannot use these servers yet. Retry with: ${SKEP.push(cluster)}`);
   return failures.length === 0;
+}
+
+/** `skep deploy`, which sets `needed`, has said this in its plan. */
+export function printRouteChanges(
+  { specs }: PushResult,
+  { needed }: Pick<PushOptions, 'needed'>,
+  context: CliContext,
+): void {
+  const lines = specs && !needed ? describePushedRoutes(specs.after, specs.before) : [];
+  if (lines.length > 0) print(context, ['Routes:', ...lines.map((line) => printable(`  ${line}`))]);
 }
 
 export function printPushResult(

@@ -1,130 +1,230 @@
-import type { Clock } from '../../base/clock.ts';
-import type { EventSink } from '../../base/events.ts';
-import { caddyConfigOf, onePerHost, type ServedCertificate } from './caddy-config.ts';
-import { generatePlaceholder, parseCertificate } from './certificates.ts';
-import { type NodeImageStore, pullChangedImage, unchangedImageOf, unpinnedImageOf } from './next-image.ts';
+import { keepsWebSockets } from '../../model/sites/proxy-image.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+import { readCaddyConfig } from './caddy-config.ts';
+import { type ConfigChange, type ConfigInputs, configChangesOf, GROWTH } from './config-changes.ts';
+import { type Delivery, isDelivering, tasksOf } from './delivery.ts';
+import { pullChangedImage, unchangedImageOf, unpinnedImageOf } from './next-image.ts';
 import {
-  closesPorts,
+  bootConfigOf,
+  canReach,
+  currentConfigOf,
+  hasLoaderConflict,
+  imageNameOf,
   isPaused,
   isUpdating,
+  loaderOf,
+  mayRepeat,
   mayResume,
-  obsoleteObjectsOf,
-  ownNetworkOf,
-  type ProxyPlan,
-  planProxy,
+  type PlannedRoute,
   proxyOf,
+  servedRoutesOf,
+  wantedRoutesOf,
 } from './plan-proxy.ts';
-import { type ProxyImage, proxyServiceOf, RESTART_TIMING } from './proxy-service.ts';
-import { objectsOf, type ProxyState, type ProxyStore } from './proxy-store.ts';
-import { type ProxySettings, restartReasonsOf } from './restart-reasons.ts';
-import type { RouteWork } from './route-status.ts';
-
-/** Creates, updates and removes the proxy, and what only it uses. */
-
-export interface ApplyDeps extends ProxySettings {
-  readonly store: ProxyStore;
-  /** The nodes that run the proxy, if the cluster has several. */
-  readonly nodes: readonly NodeImageStore[];
-  /** The other nodes that should run it. */
-  readonly waitingNodes: readonly NodeImageStore[];
-  readonly clock: Clock;
-  readonly sink: EventSink;
-  /** Whether the proxy runs on every node that is ready for it. */
-  readonly runsEverywhere: boolean;
-}
-
-/** A reserved domain, which no route can use on the internet. */
-const PLACEHOLDER_HOST = 'skep-edge.invalid';
+import { RETRY_LABEL } from './proxy-service.ts';
+import { hasVolume, type ProxyApiService, type ProxyState } from './proxy-store.ts';
+import { loaderSpecOf, prepareConfig, removeUnused, submitProxy, type WriteDeps } from './proxy-writes.ts';
+import { networkReasonsOf, type RestartReasons, reasonsWithoutReload } from './restart-reasons.ts';
 
 /**
- * An update in progress finishes first, so only one node is ever down. Rejects if the spec names an image that the manager
+ * Takes the next step towards the wanted proxy. A proxy with a loader needs up to three passes for a change:
+ *
+ * 1. The loader gets the new configuration, in which each served route keeps a target that the proxy can reach.
+ * 2. Once nodes have accepted that, the proxy restarts with it, if its networks or its image must change.
+ * 3. The loader gets the remaining targets.
+ */
+
+export interface ApplyDeps extends WriteDeps, ConfigInputs {
+  /** Whether the proxy runs on every node that is ready for it. */
+  readonly runsEverywhere: boolean;
+  /** Whether a task of the proxy has run for longer than one that crashes at its start. */
+  readonly isProxyUp: boolean;
+  /** Why a task of the proxy has failed, if one has. */
+  readonly proxyFailure?: string | undefined;
+  /** False while skep 0.12 may lead again, which cannot manage a loader. */
+  readonly mayAddLoader: boolean;
+  /** True: the proxy may be holding requests for a service, and a reload would fail them. */
+  readonly isHolding: boolean;
+}
+
+export interface Progress {
+  /**
+   * - `updating`: a change is on its way to the nodes.
+   * - `postponed`: a reload waits for a service.
+   * - `retrying`: a configuration that was rejected is on its way again.
+   * - `stalled`: the proxy runs nowhere, or Docker has paused its update.
+   */
+  readonly state: 'settled' | 'updating' | 'postponed' | 'retrying' | 'stalled';
+  /** The changes in a configuration that no node has accepted. */
+  readonly rejected?: readonly ConfigChange[] | undefined;
+}
+
+const UPDATING: Progress = { state: 'updating' };
+
+/**
+ * An update of the proxy finishes first, so only one node is ever down. Rejects if the spec names an image that the manager
  * neither has nor can pull, but only after the proxy has its other changes, such as a renewed certificate.
  */
 export async function applyProxy(
   state: ProxyState,
-  routes: readonly RouteWork[],
-  thumbprint: string | null,
+  routes: readonly PlannedRoute[],
+  delivery: Delivery | null,
   deps: ApplyDeps,
-): Promise<'updating' | 'paused' | 'settled'> {
-  const { store, clock, sink } = deps;
+): Promise<Progress> {
+  const [proxy, loader] = [proxyOf(state), loaderOf(state)];
+  if (proxy && isUpdating(proxy, deps.clock.now())) return UPDATING;
+  // skep 0.12 has led in between. This loader would send its old routes to the proxy as soon as that has the volume again.
+  if (loader && !delivery) return deps.store.removeService(loader).then(() => UPDATING);
+  const isRunning = deps.isProxyUp || tasksOf(state, proxy).length > 0;
+  return proxy && delivery && isRunning && bootConfigOf(state)
+    ? applyThroughLoader(state, proxy, routes, delivery, deps)
+    : applyByRestart(state, routes, deps);
+}
+
+/** The reasons for a restart, with those of the image and of a paused update. `image` is null if the proxy keeps its own. */
+async function planRestart(state: ProxyState, { texts, isEdit }: RestartReasons, deps: ApplyDeps) {
   const proxy = proxyOf(state);
-  if (proxy && isUpdating(proxy, clock.now())) return 'updating';
-  const plan = planProxy(state, routes);
-  const mayBeRedirected = routes.some(({ delay }) => delay?.mayBeRedirected);
-  const changes = restartReasonsOf(state, plan, { ...deps, thumbprint, mayBeRedirected }, clock.now());
-  const changedImage = await pullChangedImage(
-    state,
-    changes.some(({ isEdit }) => isEdit),
-    deps,
-  );
-  const newImage = changedImage instanceof Error ? null : changedImage;
-  const unpinned = newImage ? null : await unpinnedImageOf(state, deps);
+  const pulled = await pullChangedImage(state, isEdit, deps);
+  const changed = pulled instanceof Error ? null : pulled;
+  const unpinned = changed ? null : await unpinnedImageOf(state, deps);
   const reasons = [
-    ...changes.map(({ text }) => text),
-    ...(newImage ? [`its image changed to ${newImage.name}`] : []),
+    ...texts,
+    ...(changed ? [`its image changed to ${changed.name}`] : []),
     ...(unpinned ? [`a node has ${unpinned.name}, but cannot pull its digest`] : []),
-    ...(proxy && mayResume(proxy, deps.runsEverywhere, clock.now()) ? ['its paused update continues'] : []),
+    ...(proxy && mayResume(proxy, deps.runsEverywhere, deps.clock.now()) ? ['its paused update continues'] : []),
   ];
-  if (!proxy || reasons.length > 0) {
-    const image = newImage ?? unpinned ?? (await unchangedImageOf(state, deps));
-    await store.submitProxy(await prepareProxy(state, plan, image, thumbprint, deps), proxy);
-    if (proxy) sink.emit('SKP334', { what: reasons.join('; ') });
-    return 'updating';
+  return { reasons, image: changed ?? unpinned, imageError: pulled instanceof Error ? pulled : null };
+}
+
+/**
+ * For a proxy that has no volume, or runs nowhere. Only such a proxy starts with a configuration that no node has accepted:
+ * any other resumes with the loader's, and would notice an invalid one only after a reboot.
+ */
+async function applyByRestart(state: ProxyState, routes: readonly PlannedRoute[], deps: ApplyDeps): Promise<Progress> {
+  const proxy = proxyOf(state);
+  const served = servedRoutesOf(state, routes);
+  const hadVolume = hasVolume(proxy);
+  // A proxy that only answers challenges restarts for its first route anyway.
+  const reloads = hadVolume || (deps.mayAddLoader && served.length > 0 && !hasLoaderConflict(state));
+  const wanted = reloads ? wantedRoutesOf(state, routes) : served;
+  const reloadWith = (image = '') => (reloads ? { keepsWebSockets: keepsWebSockets(image) } : null);
+  let needed = reasonsWithoutReload(state, served, configChangesOf(state, served, deps, deps.clock.now()));
+  if (hadVolume && bootConfigOf(state)) {
+    needed = networkReasonsOf(state, wanted);
+    // A proxy that has not failed may be starting after a reboot, and then gets its changes from the loader.
+    const config = deps.proxyFailure ? await prepareConfig(state, served, reloadWith(imageNameOf(state)), deps) : null;
+    const isCorrection = config && config.stored?.id !== bootConfigOf(state)?.id;
+    if (isCorrection && configChangesOf(state, served, deps, deps.clock.now()).length > 0)
+      needed = { ...needed, texts: [...needed.texts, 'it runs nowhere, and its configuration has changed'] };
   }
-  if (changedImage instanceof Error) throw changedImage;
-  if (isPaused(proxy)) return 'paused';
+  const { reasons, image: next, imageError } = await planRestart(state, needed, deps);
+  if (proxy && reasons.length === 0) {
+    if (imageError) throw imageError;
+    return hadVolume || isPaused(proxy) ? { state: 'stalled' } : settle(state, proxy, routes, deps);
+  }
+  const image = next ?? (await unchangedImageOf(state, deps));
+  const files = await (await prepareConfig(state, served, reloadWith(image.name), deps)).createFiles();
+  const wasIdle = readCaddyConfig(currentConfigOf(state)?.data).routes.size === 0;
+  const isIdle = proxy !== undefined && wasIdle && served.length > 0;
+  await submitProxy(state, { image, files, routes: wanted, reloads, isIdle, reasons }, deps);
+  if (reloads) await deps.store.submitService(loaderSpecOf(image.pinned ?? image.name, files, deps), loaderOf(state));
+  return UPDATING;
+}
+
+async function applyThroughLoader(
+  state: ProxyState,
+  proxy: ProxyApiService,
+  routes: readonly PlannedRoute[],
+  delivery: Delivery,
+  deps: ApplyDeps,
+): Promise<Progress> {
+  const { store, clock } = deps;
+  const loader = loaderOf(state);
+  // Another update would make an unconfirmed configuration the one to which Docker rolls back.
+  if (loader && !delivery.isConfirmed && isUpdating(loader, clock.now()))
+    return loader.Spec.Labels?.[LABEL.proxy] === RETRY_LABEL ? { state: 'retrying' } : UPDATING;
+  const current = readCaddyConfig(currentConfigOf(state)?.data);
+  const wanted = [...current.routes.values(), ...wantedRoutesOf(state, routes)];
+  const { texts, isEdit } = networkReasonsOf(state, wanted);
+  // The pauses of an update and the image's pin depend on the topology too.
+  const hasGrown = delivery.isConfirmed && current.drains && !readCaddyConfig(bootConfigOf(state)?.data).drains;
+  const needed = { texts: hasGrown ? [...texts, GROWTH] : texts, isEdit };
+  const { reasons, image: next, imageError } = await planRestart(state, needed, deps);
+
+  const reload = await updateLoader(state, proxy, routes, next?.name, deps);
+  if (reload.state !== 'settled') return reload;
+  const { rejected } = reload;
+  if (isDelivering(state, delivery, clock.now())) return { state: 'updating', rejected };
+  if (reasons.length > 0) {
+    const image = next ?? (await unchangedImageOf(state, deps));
+    const files = (delivery.isConfirmed ? loader : proxy)?.Spec.TaskTemplate.ContainerSpec ?? {};
+    await submitProxy(state, { image, files, routes: wanted, reloads: true, isIdle: false, reasons }, deps);
+    return { state: 'updating', rejected };
+  }
+  if (imageError) throw imageError;
+  if (isPaused(proxy)) return { state: 'stalled', rejected };
+  // The rejected config must stay, because it is the only trace of that attempt.
+  if (rejected) return reload;
+  const live = loader?.Spec.TaskTemplate.ContainerSpec ?? {};
+  const spec = loaderSpecOf(proxy.Spec.TaskTemplate.ContainerSpec?.Image ?? '', live, deps);
+  const { Image, Healthcheck } = spec.TaskTemplate.ContainerSpec;
+  const isCurrent = live.Image === Image && live.Healthcheck?.Interval === Healthcheck.Interval;
+  if (!loader || isCurrent || (isRolledBack(loader) && !mayRepeat(loader, clock.now())))
+    return settle(state, proxy, routes, deps);
+  // The loader follows the proxy's image, and the nodes' Docker versions. The same configuration causes no reload.
+  await store.submitService(spec, loader);
+  return UPDATING;
+}
+
+const isRolledBack = ({ UpdateStatus: update }: ProxyApiService): boolean =>
+  update?.State?.startsWith('rollback') ?? false;
+
+/**
+ * `settled` if it has no change to send now.
+ * @param nextImage the image to which the proxy is about to move
+ */
+async function updateLoader(
+  state: ProxyState,
+  proxy: ProxyApiService,
+  routes: readonly PlannedRoute[],
+  nextImage: string | undefined,
+  deps: ApplyDeps,
+): Promise<Progress> {
+  const now = deps.clock.now();
+  const loader = loaderOf(state);
+  const served = servedRoutesOf(state, routes, (route) => canReach(state, route, now));
+  // The next image resumes with this configuration.
+  const running = imageNameOf(state) ?? '';
+  const reload = { keepsWebSockets: [running, nextImage ?? running].every(keepsWebSockets) };
+  // Only a restart waits for a maintenance window.
+  const changes = configChangesOf(state, served, { ...deps, ...reload, isWindowOpen: true }, now);
+  if (loader && changes.length === 0) return { state: 'settled' };
+  const { stored, createFiles } = await prepareConfig(state, served, reload, deps);
+  // Docker erases the spec that it has rolled back, but its config is still there. The proxy's own configs were accepted.
+  const isRetry =
+    loader && isRolledBack(loader) && stored !== undefined && !JSON.stringify(proxy).includes(`"${stored.id}"`);
+  if (isRetry && !mayRepeat(loader, now)) return { state: 'settled', rejected: changes };
+  const rejected = isRetry ? changes : undefined;
+  if (loader && deps.isHolding && changes.every(({ kind }) => kind === 'added' || kind === 'certificate'))
+    return { state: 'postponed', rejected };
+  // The image of a paused update may be what has failed.
+  const image = ((isPaused(proxy) && loader) || proxy).Spec.TaskTemplate.ContainerSpec?.Image ?? '';
+  await deps.store.submitService(loaderSpecOf(image, await createFiles(), deps, isRetry), loader);
+  if (changes.length > 0) deps.sink.emit('SKP335', { what: changes.map(({ text }) => text).join('; ') });
+  return { state: 'updating', rejected };
+}
+
+async function settle(
+  state: ProxyState,
+  proxy: ProxyApiService,
+  routes: readonly PlannedRoute[],
+  deps: ApplyDeps,
+): Promise<Progress> {
   // The first route reaches all nodes at once, which a later `skep restart` must not. This update replaces no task.
   if (proxy.Spec.UpdateConfig?.Parallelism === 0 && deps.topology !== 'oneNode') {
     const rolling = { ...proxy.Spec.UpdateConfig, Parallelism: 1 };
-    await store.submitProxy({ ...proxy.Spec, UpdateConfig: rolling, RollbackConfig: rolling }, proxy);
-    return 'updating';
+    await deps.store.submitService({ ...proxy.Spec, UpdateConfig: rolling, RollbackConfig: rolling }, proxy);
+    return UPDATING;
   }
-  await removeUnused(
-    state,
-    plan.routes.map(({ secret }) => secret.id),
-    deps,
-  );
-  return 'settled';
-}
-
-export async function removeProxy(state: ProxyState, deps: ApplyDeps): Promise<void> {
-  const proxy = proxyOf(state);
-  if (proxy) await deps.store.removeProxy(proxy);
-  await removeUnused({ ...state, services: [] }, [], deps);
-}
-
-async function removeUnused(state: ProxyState, needed: readonly string[], { store, clock }: ApplyDeps): Promise<void> {
-  for (const object of obsoleteObjectsOf(state, needed, clock.now())) await store.remove(object);
-  const network = ownNetworkOf(state);
-  if (network && !JSON.stringify(proxyOf(state) ?? {}).includes(`"${network.Id}"`)) await store.removeNetwork(network);
-}
-
-/** Creates everything that the service refers to, and returns its spec. */
-async function prepareProxy(
-  state: ProxyState,
-  plan: ProxyPlan,
-  image: ProxyImage,
-  thumbprint: string | null,
-  deps: ApplyDeps,
-) {
-  const { store, topology, trustedProxies } = deps;
-  const acme = thumbprint === null ? null : { thumbprint, placeholder: await placeholderOf(state, deps) };
-  const text = caddyConfigOf({ routes: plan.routes, acme, trustedProxies, shutdown: RESTART_TIMING[topology] });
-  const config =
-    objectsOf(state, 'config').find(({ data }) => data === text) ?? (await store.create({ type: 'config' }, text));
-  const networks = plan.networks.map(({ Id }) => Id);
-  const [first] = plan.networks;
-  if (first && closesPorts(plan.networks)) networks.push(ownNetworkOf(state)?.Id ?? (await store.createNetwork(first)));
-  const certificates = [...onePerHost(plan.routes), ...(acme ? [acme.placeholder] : [])];
-  return proxyServiceOf({ image, config, certificates, networks, isIdle: plan.isIdle, topology });
-}
-
-async function placeholderOf(state: ProxyState, { store, clock }: ApplyDeps): Promise<ServedCertificate> {
-  const stored = objectsOf(state, 'certificate').find(({ host }) => host === PLACEHOLDER_HOST);
-  if (stored) return { secret: stored, fingerprint: stored.fingerprint };
-  const parsed = parseCertificate(generatePlaceholder(PLACEHOLDER_HOST), PLACEHOLDER_HOST, clock.now());
-  if (!parsed.ok) throw new Error(`the placeholder certificate ${parsed.problem}`);
-  const { pem, ...facts } = parsed.value;
-  const secret = await store.create({ type: 'certificate', host: PLACEHOLDER_HOST, issuer: null, ...facts }, pem);
-  return { secret, fingerprint: facts.fingerprint };
+  await removeUnused(state, servedRoutesOf(state, routes), deps);
+  return { state: 'settled' };
 }

@@ -41,8 +41,15 @@ export interface CaddyInputs {
   readonly acme: { readonly thumbprint: string; readonly placeholder: ServedCertificate } | null;
   readonly trustedProxies: readonly string[];
   readonly shutdown: { readonly drainS: number; readonly graceS: number };
+  /**
+   * Null for a proxy without the admin socket, which reads its certificates from files. Otherwise the text is a Go template,
+   * in which Docker inlines the secrets on each node, so that a reload carries the certificates.
+   */
+  readonly reload: { readonly keepsWebSockets: boolean } | null;
 }
 
+/** Where both services mount their volume. */
+export const VOLUME_PATH = '/run/skep-edge';
 export const PORTS = { http: 80, https: 443 } as const;
 
 /** How long a request waits for a service that accepts no connection. A check must get its 502 before it times out. */
@@ -64,6 +71,8 @@ const KEEP_ALIVE = {
 
 /** Browsers cache a permanent redirect forever by default, and would then loop once two names are swapped. */
 const REDIRECT_CACHE = 'max-age=3600';
+/** A reload closes WebSockets after this time. Until then, each keeps its configuration in memory. */
+const STREAM_CLOSE_DELAY = '24h';
 const REQUEST_URI = '{http.request.uri}';
 
 const respond = (status: number, fields: object = {}) => [
@@ -72,7 +81,28 @@ const respond = (status: number, fields: object = {}) => [
 
 const subroute = (routes: readonly object[]) => [{ handler: 'subroute', routes }];
 
-export function caddyConfigOf({ routes, acme, trustedProxies, shutdown }: CaddyInputs): string {
+/** Docker and Caddy both expand text in braces, also to secrets and files. The spec allows none, and nothing else may add any. */
+function assertPlainValues({ routes, acme, trustedProxies }: CaddyInputs): void {
+  const values = [
+    ...routes.flatMap(({ host, path, upstream, redirectTo }) => [host, path, upstream, redirectTo]),
+    ...[...routes, ...(acme ? [acme.placeholder] : [])].flatMap(({ secret, fingerprint }) => [
+      secret.name,
+      fingerprint,
+    ]),
+    ...trustedProxies,
+    acme?.thumbprint,
+  ];
+  const invalid = values.find((value) => value !== undefined && /[^\w.:/~-]/.test(value));
+  if (invalid) throw new Error(`${JSON.stringify(invalid)} has a character that its configuration must not contain`);
+}
+
+export function caddyConfigOf(inputs: CaddyInputs): string {
+  assertPlainValues(inputs);
+  const { routes, acme, trustedProxies, shutdown, reload } = inputs;
+  const proxying = {
+    trusted_proxies: trustedProxies,
+    ...(reload?.keepsWebSockets && { stream_close_delay: STREAM_CLOSE_DELAY }),
+  };
   const challenge = {
     match: [{ path_regexp: { name: 'acme', pattern: `^${CHALLENGE_PATH.replace('.', '\\.')}([\\w-]+)$` } }],
     handle: respond(200, {
@@ -92,9 +122,9 @@ export function caddyConfigOf({ routes, acme, trustedProxies, shutdown }: CaddyI
     if (route.redirectTo !== undefined) return [redirectRoute(route)];
     return [
       // A check on an open connection could reach a task that is being replaced.
-      proxyRoute(route, trustedProxies, HOLD.check, KEEP_ALIVE.never, { header: { 'User-Agent': [CHECK_USER_AGENT] } }),
-      proxyRoute(route, trustedProxies, HOLD.client, KEEP_ALIVE.reused, REPEATABLE),
-      proxyRoute(route, trustedProxies, HOLD.client, KEEP_ALIVE.never),
+      proxyRoute(route, proxying, HOLD.check, KEEP_ALIVE.never, { header: { 'User-Agent': [CHECK_USER_AGENT] } }),
+      proxyRoute(route, proxying, HOLD.client, KEEP_ALIVE.reused, REPEATABLE),
+      proxyRoute(route, proxying, HOLD.client, KEEP_ALIVE.never),
     ];
   });
   const terminatedInFront = {
@@ -127,19 +157,21 @@ export function caddyConfigOf({ routes, acme, trustedProxies, shutdown }: CaddyI
       ...placeholders.map(selecting),
     ],
   };
-  const files = [...hosts, ...placeholders].map(({ secret, fingerprint }) => {
-    const path = `/run/secrets/${secret.name}`;
-    return { certificate: path, key: path, tags: [fingerprint] };
+  const certificates = [...hosts, ...placeholders].map(({ secret, fingerprint }) => {
+    const pem = reload ? `{{js (secret \`${secret.name}\`)}}` : `/run/secrets/${secret.name}`;
+    return { certificate: pem, key: pem, tags: [fingerprint] };
   });
   return JSON.stringify({
-    admin: { disabled: true, config: { persist: false } },
+    admin: reload ? { listen: `unix/${VOLUME_PATH}/admin.sock` } : { disabled: true, config: { persist: false } },
+    // Otherwise each health check of the loader would add lines to the log.
+    ...(reload && { logging: { logs: { default: { level: 'WARN' } } } }),
     apps: {
       http: {
         shutdown_delay: `${shutdown.drainS}s`,
         grace_period: `${shutdown.graceS}s`,
-        servers: { http, ...(files.length > 0 && { https }) },
+        servers: { http, ...(certificates.length > 0 && { https }) },
       },
-      tls: { certificates: { load_files: files }, disable_ocsp_stapling: true },
+      tls: { certificates: { [reload ? 'load_pem' : 'load_files']: certificates }, disable_ocsp_stapling: true },
     },
   });
 }
@@ -170,7 +202,7 @@ const redirectRoute = ({ host, redirectTo }: CaddyRoute) => ({
 /** A request is held only while connection attempts fail, because the service may have received anything else. */
 const proxyRoute = (
   { host, path, stripPath, upstream }: CaddyRoute,
-  trusted: readonly string[],
+  settings: object,
   hold: string,
   keepAlive: object,
   match = {},
@@ -181,7 +213,7 @@ const proxyRoute = (
     {
       handler: 'reverse_proxy',
       upstreams: [{ dial: upstream }],
-      trusted_proxies: trusted,
+      ...settings,
       // Matches no request. By default, Caddy repeats a GET request that crashes the service for the whole duration.
       load_balancing: { try_duration: hold, retry_match: [{ not: [{ path: ['*'] }] }] },
       transport: { protocol: 'http', dial_timeout: '2s', keep_alive: keepAlive },
@@ -195,6 +227,7 @@ interface WrittenRoute {
   readonly handle?: readonly {
     readonly upstreams?: readonly { readonly dial: string }[];
     readonly trusted_proxies?: readonly string[];
+    readonly stream_close_delay?: string;
     readonly strip_path_prefix?: string;
     readonly headers?: { readonly Location?: readonly string[] };
   }[];
@@ -219,6 +252,8 @@ export function readCaddyConfig(text = '{}') {
     routes: new Map(routes) as ReadonlyMap<string, CaddyRoute>,
     /** Undefined if no route leads to a service. */
     trustedProxies: reverseProxy && (reverseProxy.trusted_proxies ?? []),
+    /** Undefined if no route leads to a service. */
+    keepsWebSockets: reverseProxy && reverseProxy.stream_close_delay !== undefined,
     drains: drain !== '0s',
     answersChallengesOverTls: JSON.stringify(written).includes('acme-challenge'),
   };

@@ -2,10 +2,10 @@ import { DEFAULT_PROXY_IMAGE } from '../../model/cluster-spec/routes-schema.ts';
 import { hasDigest, withoutDigest } from '../../model/image-reference.ts';
 import { isProxyImage, proxyImageChange } from '../../model/sites/proxy-image.ts';
 import { readCaddyConfig } from './caddy-config.ts';
-import { currentConfigOf, imageNameOf, proxyOf } from './plan-proxy.ts';
+import type { ProxySettings } from './config-changes.ts';
+import { bootConfigOf, imageNameOf, proxyOf } from './plan-proxy.ts';
 import type { ProxyImage } from './proxy-service.ts';
 import type { ProxyState, ProxyStore } from './proxy-store.ts';
-import type { ProxySettings } from './restart-reasons.ts';
 
 /**
  * The image with which the proxy restarts. Docker pulls a tag again for each new task, so the service names a digest. That
@@ -78,7 +78,7 @@ export async function unchangedImageOf(state: ProxyState, deps: ImageDeps): Prom
   if (reference === undefined) return { name: deps.image ?? DEFAULT_PROXY_IMAGE };
   const name = nameOf(imageNameOf(state) ?? reference, deps.image);
   const isPinned = reference.includes('sha256:');
-  const wasOneNode = !readCaddyConfig(currentConfigOf(state)?.data).drains;
+  const wasOneNode = !readCaddyConfig(bootConfigOf(state)?.data).drains;
   if (isPinned && (topology === 'oneNode' || !wasOneNode)) return { name, pinned: reference };
   const pinned = isPinned ? reference : await pinRunningImage(name, deps);
   if (pinned === null) return { name };

@@ -1,3 +1,4 @@
+import { isNewerMinor } from '../../base/versions.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -25,7 +26,7 @@ import type { Reconciliation } from '../reconcile-context.ts';
 import { type CheckTarget, declaredChecksOf } from './http-checks.ts';
 import { type Probe, probeThrough } from './probe.ts';
 import type { Topology } from './proxy-service.ts';
-import { proxyNodesOf } from './routes.ts';
+import { proxyNodesOf } from './swarm-facts.ts';
 
 /** Connects HTTP checks and routes, which run in the background, to a reconciliation. */
 
@@ -135,7 +136,7 @@ export function syncSites(
     desired,
     provider,
   }: { plan: Plan; observed: Observed; desired: Desired | null; provider: Provider | null },
-  { routes, mayStart, sink, signal }: Reconciliation,
+  { routes, mayStart, sink, signal, writer }: Reconciliation,
 ): void {
   const { cluster, swarm, record, stacks = [] } = observed;
   if (!plan.mayChangeRoutes || !desired || !provider || !swarm.ok || !swarm.value || !record.ok) return;
@@ -156,6 +157,8 @@ export function syncSites(
       intents,
       stacks,
       withdrawn,
+      deploying: (plan.stacks ?? []).flatMap(({ name, state }) => (state === 'Deploying' ? name : [])),
+      mayAddLoader: !isNewerMinor('0.13', writer),
       ...restarts,
       sink,
       mayWrite: mayStart,

@@ -21,8 +21,6 @@ interface Order {
 
 /** The share of a certificate's lifetime that remains at each stage of its renewal. */
 const REMAINING = {
-  /** It is renewed along with another one, so that the proxy restarts once for both. */
-  early: 1 / 2,
   /** The rest is left to notice and repair a renewal that fails. */
   due: 1 / 3,
   /** Neither a maintenance window nor a failing check before the order delays it any longer. */

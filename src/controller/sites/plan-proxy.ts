@@ -1,5 +1,6 @@
 import { proxyPortConflictOf } from '../../model/sites/proxy-ports.ts';
 import {
+  LOADER_SERVICE,
   PROXY_KIND,
   PROXY_SERVICE,
   type Route,
@@ -12,6 +13,7 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import { type CaddyRoute, readCaddyConfig, type ServedRoute } from './caddy-config.ts';
 import { ORDER_HISTORY_MS } from './order-schedule.ts';
 import {
+  hasVolume,
   objectsOf,
   type ProxyApiNetwork,
   type ProxyApiService,
@@ -31,6 +33,20 @@ const MAX_START_MS = 2 * 60_000;
 
 export const proxyOf = ({ services }: ProxyState): ProxyApiService | undefined =>
   services.find(({ Spec }) => Spec.Name === PROXY_SERVICE && Spec.Labels?.[LABEL.kind] === PROXY_KIND.service);
+
+/** Also a loader that is left over beside a proxy without the volume. */
+export const loaderOf = ({ services }: ProxyState): ProxyApiService | undefined =>
+  services.find(({ Spec }) => Spec.Name === LOADER_SERVICE && Spec.Labels?.[LABEL.kind] === PROXY_KIND.loader);
+
+/** The service that has the current configuration and certificates. */
+const configuredServiceOf = (state: ProxyState): ProxyApiService | undefined =>
+  (hasVolume(proxyOf(state)) ? loaderOf(state) : undefined) ?? proxyOf(state);
+
+/** Whether another service has the loader's name, or the volume, through which it could control the proxy. */
+export const hasLoaderConflict = (state: ProxyState): boolean =>
+  state.services.some(
+    (one) => one !== proxyOf(state) && one !== loaderOf(state) && (hasVolume(one) || one.Spec.Name === LOADER_SERVICE),
+  );
 
 /** The name of the proxy's image, also if the service refers to it by its ID. */
 export function imageNameOf(state: ProxyState): string | undefined {
@@ -70,20 +86,31 @@ export function isUpdating(
 /** Docker pauses an update when a task fails, and leaves the remaining nodes with the old routes and certificates. */
 export const isPaused = ({ UpdateStatus: update }: ProxyApiService): boolean => update?.State === 'paused';
 
-/** A paused update continues once its failed task runs, but not more often than a whole update takes. */
+/** A failed update is not repeated more often than a whole update takes. */
+export const mayRepeat = ({ UpdatedAt }: ProxyApiService, now: number): boolean =>
+  now - Date.parse(UpdatedAt) >= MAX_UPDATE_MS;
+
+/** A paused update continues once its failed task runs. */
 export const mayResume = (proxy: ProxyApiService, runsEverywhere: boolean, now: number): boolean =>
-  isPaused(proxy) && runsEverywhere && now - Date.parse(proxy.UpdatedAt) >= MAX_UPDATE_MS;
+  isPaused(proxy) && runsEverywhere && mayRepeat(proxy, now);
 
 const configIn = (spec: unknown, state: ProxyState): StoredObject<'config'> | undefined =>
   objectsOf(state, 'config').find(({ id }) => JSON.stringify(spec ?? {}).includes(`"${id}"`));
 
-export const currentConfigOf = (state: ProxyState) => configIn(proxyOf(state)?.Spec, state);
+export const currentConfigOf = (state: ProxyState) => configIn(configuredServiceOf(state)?.Spec, state);
 
-/** The routes by name, for each version of the proxy that a node may run. */
+/** The configuration of the proxy's last restart. */
+export const bootConfigOf = (state: ProxyState) => configIn(proxyOf(state)?.Spec, state);
+
+/** Whether some nodes may still run the proxy's previous spec. */
+const isMixed = (proxy: ProxyApiService, now: number): boolean => isUpdating(proxy, now) || isPaused(proxy);
+
+/** The routes by name, for each version of the proxy that a node may run. For what a loader has delivered, see delivery.ts. */
 export function runningRoutesOf(state: ProxyState, now: number): readonly ReadonlyMap<string, CaddyRoute>[] {
   const proxy = proxyOf(state);
-  const isMixed = proxy && (isUpdating(proxy, now) || isPaused(proxy));
-  const specs = [proxy?.Spec, ...(isMixed ? [proxy.PreviousSpec] : [])];
+  const previous = proxy && isMixed(proxy, now) ? [proxy.PreviousSpec] : [];
+  // A previous version with the volume gets the loader's configuration.
+  const specs = [configuredServiceOf(state)?.Spec, ...previous.filter((spec) => !hasVolume({ Spec: spec }))];
   return specs.map((spec) => readCaddyConfig(configIn(spec, state)?.data).routes);
 }
 
@@ -108,7 +135,7 @@ export const isWanted = (certificate: StoredObject<'certificate'>, wanted: Wante
 
 /** The certificate that the proxy has for the host. */
 export function servedCertificateOf(state: ProxyState, host: string): StoredObject<'certificate'> | undefined {
-  const spec = JSON.stringify(proxyOf(state)?.Spec ?? {});
+  const spec = JSON.stringify(configuredServiceOf(state)?.Spec ?? {});
   return objectsOf(state, 'certificate').find((one) => one.host === host && spec.includes(`"${one.id}"`));
 }
 
@@ -130,6 +157,16 @@ export function networksOf({ services, networks }: ProxyState, service: string):
 export const upstreamNetworksOf = (state: ProxyState, { upstream = '' }: CaddyRoute): readonly ProxyApiNetwork[] =>
   networksOf(state, upstream.replace(/:\d+$/, '')) ?? [];
 
+/** Whether the proxy shares a network with the route's service, in each version that a node may run. */
+export function canReach(state: ProxyState, route: CaddyRoute, now: number): boolean {
+  const proxy = proxyOf(state);
+  const specs = [proxy?.Spec, ...(proxy && isMixed(proxy, now) ? [proxy.PreviousSpec] : [])];
+  const networks = upstreamNetworksOf(state, route);
+  return specs.every((spec) =>
+    spec?.TaskTemplate?.Networks?.some(({ Target }) => networks.some(({ Id }) => Id === Target)),
+  );
+}
+
 /** Docker publishes no port of a container that has only internal networks (moby/moby#44986). */
 export const closesPorts = (networks: readonly ProxyApiNetwork[]): boolean =>
   networks.length > 0 && networks.every(({ Internal }) => Internal);
@@ -139,24 +176,37 @@ export const ownNetworkOf = ({ networks }: ProxyState): ProxyApiNetwork | undefi
   networks.find(({ Labels }) => Labels?.[LABEL.kind] === PROXY_KIND.object);
 
 export type PlannedRoute = Route & { readonly wanted: WantedCertificate };
-export type ProxyPlan = ReturnType<typeof planProxy>;
 
 export const declaredRouteOf = ({ host, path, service, port, stripPath, redirectTo }: Route): CaddyRoute =>
   redirectTo === undefined ? { host, path, upstream: `${service}:${port}`, stripPath } : { host, redirectTo };
 
-/** The routes that have a certificate. A request that is served now stays with its target until the new one can serve it. */
-function servedRoutesOf(state: ProxyState, routes: readonly PlannedRoute[]): readonly ServedRoute[] {
+/**
+ * The routes that have a certificate. A request that is served now stays with its target until the new one can serve it.
+ * @param isReachable for a reload, which changes no network
+ */
+export function servedRoutesOf(
+  state: ProxyState,
+  routes: readonly PlannedRoute[],
+  isReachable = (_: CaddyRoute) => true,
+): readonly ServedRoute[] {
   const current = readCaddyConfig(currentConfigOf(state)?.data).routes;
+  const servingOf = (route: Route) => routeServing(routeUrlOf(route), [...current.values()]);
+  function awaitsNetwork(route: Route): boolean {
+    const serving = servingOf(route);
+    return serving !== undefined && !isReachable(declaredRouteOf(route)) && (!serving.upstream || isReachable(serving));
+  }
   function choose(route: PlannedRoute, isReady: boolean): readonly ServedRoute[] {
     const certificate = certificateOf(state, route.host, route.wanted);
-    const serving = isReady ? undefined : routeServing(routeUrlOf(route), [...current.values()]);
+    const serving = isReady ? undefined : servingOf(route);
     // A new path would take requests from the route that serves them now.
     if (!certificate || (serving && serving.path !== route.path)) return [];
     return [{ ...(serving ?? declaredRouteOf(route)), secret: certificate, fingerprint: certificate.fingerprint }];
   }
   // The release that changes the service or the port may never run.
   const proxied = routes.flatMap((route) =>
-    route.redirectTo === undefined ? choose(route, networksOf(state, route.service) !== null && !route.isFrozen) : [],
+    route.redirectTo === undefined
+      ? choose(route, networksOf(state, route.service) !== null && !route.isFrozen && !awaitsNetwork(route))
+      : [],
   );
   const isProxied = (host: string): boolean => proxied.some((one) => routeNameOf(one) === host && one.upstream);
   const redirects = routes.flatMap((route) =>
@@ -169,24 +219,25 @@ function servedRoutesOf(state: ProxyState, routes: readonly PlannedRoute[]): rea
  * The proxy joins one network of each routed service. A shared network would mix the short names of different stacks.
  * It prefers a network that is not internal, because the database is usually on the internal one.
  */
-export function planProxy(state: ProxyState, routes: readonly PlannedRoute[]) {
+export function networksFor(state: ProxyState, routes: readonly CaddyRoute[]): readonly ProxyApiNetwork[] {
   const attached = networksOf(state, PROXY_SERVICE) ?? [];
   const rankOf = (network: ProxyApiNetwork): number =>
     (network.Internal ? 2 : 0) + (attached.includes(network) ? 0 : 1);
   const byId = (a: ProxyApiNetwork, b: ProxyApiNetwork): number => (a.Id < b.Id ? -1 : 1);
-  const served = servedRoutesOf(state, routes);
-  const networks = served.flatMap(
+  const networks = routes.flatMap(
     (route) => upstreamNetworksOf(state, route).toSorted((a, b) => rankOf(a) - rankOf(b) || byId(a, b))[0] ?? [],
   );
-  return {
-    routes: served,
-    networks: [...new Set(networks)].sort(byId),
-    isIdle:
-      proxyOf(state) !== undefined &&
-      readCaddyConfig(currentConfigOf(state)?.data).routes.size === 0 &&
-      served.length > 0,
-  };
+  return [...new Set(networks)].sort(byId);
 }
+
+/**
+ * The routes whose networks a proxy with a loader needs. They include those that wait for a certificate, so that the restart
+ * comes with the deployment that announced it, and not days later with a DNS record.
+ */
+export const wantedRoutesOf = (state: ProxyState, routes: readonly PlannedRoute[]): readonly CaddyRoute[] => [
+  ...servedRoutesOf(state, routes),
+  ...routes.flatMap((route) => (certificateOf(state, route.host, route.wanted) ? [] : declaredRouteOf(route))),
+];
 
 /**
  * An ordered certificate stays until it expires or is renewed, even without a route, so that removing and adding a route
@@ -194,8 +245,8 @@ export function planProxy(state: ProxyState, routes: readonly PlannedRoute[]) {
  * @param needed the IDs of what the proxy has or is about to get
  */
 export function obsoleteObjectsOf(state: ProxyState, needed: readonly string[], now: number): readonly StoredObject[] {
-  const proxy = proxyOf(state);
-  const referenced = JSON.stringify([proxy?.Spec, proxy?.PreviousSpec, needed]);
+  const specs = [proxyOf(state), loaderOf(state)].map((service) => [service?.Spec, service?.PreviousSpec]);
+  const referenced = JSON.stringify([specs, needed]);
   const isSuperseded = ({ host, issuer, validTo }: StoredObject<'certificate'>): boolean =>
     objectsOf(state, 'certificate').some((one) => one.host === host && one.issuer === issuer && one.validTo > validTo);
   return state.objects.filter((object) => {

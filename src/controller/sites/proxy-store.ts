@@ -8,8 +8,9 @@ import { pullImage } from '../../docker/pull.ts';
 import { listServicesCall, updateServiceCall } from '../../docker/service-calls.ts';
 import { sha256 } from '../../model/hash.ts';
 import { digestAmong, hasDigest } from '../../model/image-reference.ts';
-import { PROXY_KIND, PROXY_SERVICE } from '../../model/sites/route.ts';
+import { LOADER_SERVICE, PROXY_KIND, PROXY_SERVICE, PROXY_VOLUME } from '../../model/sites/route.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
+import type { ProxyFiles } from './proxy-service.ts';
 
 /**
  * What skep stores in the swarm for its routes, where every leader finds it. Each object is described by one label. Names
@@ -57,16 +58,30 @@ interface ApiObject {
   readonly Spec: { readonly Name: string; readonly Labels?: Readonly<Record<string, string>>; readonly Data?: string };
 }
 
+interface ApiTaskSpec {
+  readonly ContainerSpec?: ProxyFiles & {
+    readonly Image?: string;
+    readonly Mounts?: readonly { readonly Source?: string }[];
+    readonly Healthcheck?: { readonly Interval?: number };
+  };
+  readonly Networks?: readonly { readonly Target: string }[];
+}
+
+export interface ProxyApiTask {
+  readonly ServiceID: string;
+  readonly NodeID?: string;
+  readonly Status: { readonly State: string };
+  readonly Spec: ApiTaskSpec;
+}
+
 export interface ProxyApiService extends ApiObject {
   readonly CreatedAt: string;
   readonly UpdatedAt: string;
   readonly UpdateStatus?: { readonly State?: string; readonly StartedAt?: string };
-  readonly PreviousSpec?: unknown;
+  readonly PreviousSpec?: { readonly TaskTemplate?: ApiTaskSpec };
   readonly Spec: ApiObject['Spec'] & {
-    readonly TaskTemplate: {
-      readonly ContainerSpec?: { readonly Image?: string };
-      readonly Networks?: readonly { readonly Target: string }[];
-    };
+    readonly TaskTemplate: ApiTaskSpec;
+    readonly Mode?: { readonly Replicated?: { readonly Replicas?: number } };
     readonly UpdateConfig?: { readonly Delay?: number; readonly Parallelism?: number };
     readonly EndpointSpec?: {
       readonly Ports?: readonly { readonly PublishedPort?: number; readonly Protocol?: string }[];
@@ -88,6 +103,8 @@ interface ApiImage {
 
 export interface ProxyState {
   readonly services: readonly ProxyApiService[];
+  /** The running tasks of the proxy and its loader. Empty unless one of them has the volume. */
+  readonly tasks: readonly ProxyApiTask[];
   /** The overlay networks. */
   readonly networks: readonly ProxyApiNetwork[];
   readonly objects: readonly StoredObject[];
@@ -95,6 +112,9 @@ export interface ProxyState {
 
 export const objectsOf = <T extends Facts['type']>({ objects }: Pick<ProxyState, 'objects'>, type: T) =>
   objects.filter((object) => object.type === type) as unknown as readonly StoredObject<T>[];
+
+export const hasVolume = (service: { readonly Spec: ProxyApiService['PreviousSpec'] } | undefined): boolean =>
+  service?.Spec?.TaskTemplate?.ContainerSpec?.Mounts?.some(({ Source }) => Source === PROXY_VOLUME) ?? false;
 
 const pathOf = ({ type }: Facts): string => (type === 'certificate' ? '/secrets' : '/configs');
 const labelsOf = (facts: Facts) => ({
@@ -145,11 +165,23 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
         const facts = parseJson(factsSchema, Labels[LABEL.proxy] ?? '');
         return facts ? { ...facts, id, name, data: Buffer.from(Data, 'base64').toString() } : [];
       });
-      return { services, networks, objects };
+      const service = services.flatMap((one) =>
+        [PROXY_SERVICE, LOADER_SERVICE].includes(one.Spec.Name) && hasVolume(one) ? one.ID : [],
+      );
+      const desired =
+        service.length > 0
+          ? await get<readonly ProxyApiTask[]>('/tasks', { service, 'desired-state': ['running'] })
+          : [];
+      return { services, tasks: desired.filter(({ Status }) => Status.State === 'running'), networks, objects };
     },
-    async create<T extends Facts>(facts: T, data: string) {
+    async create<T extends Facts>(facts: T, data: string, isTemplate = false) {
       const name = nameOf(facts, data);
-      const body = { Name: name, Labels: labelsOf(facts), Data: Buffer.from(data).toString('base64') };
+      const body = {
+        Name: name,
+        Labels: labelsOf(facts),
+        Data: Buffer.from(data).toString('base64'),
+        ...(isTemplate && { Templating: { Name: 'golang' } }),
+      };
       const { ID: id } = await write<{ ID: string }>({ method: 'POST', path: `${pathOf(facts)}/create`, body });
       return { ...facts, id, name, data: facts.type === 'certificate' ? '' : data };
     },
@@ -200,11 +232,14 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
       return (await get<readonly { readonly ImageID: string }[]>('/containers/json', { label }))[0]?.ImageID;
     },
     /** Docker rejects the update if the service has changed since it was read. */
-    submitProxy: (body: Readonly<Record<string, unknown>>, existing: ProxyApiService | undefined): Promise<unknown> =>
+    submitService: (
+      body: Readonly<Record<string, unknown>>,
+      existing: ProxyApiService | undefined,
+    ): Promise<unknown> =>
       existing
         ? write(updateServiceCall(existing.ID, existing.Version.Index, body))
         : write({ method: 'POST', path: '/services/create', body }),
-    removeProxy: ({ ID }: ProxyApiService): Promise<void> =>
+    removeService: ({ ID }: ProxyApiService): Promise<void> =>
       write<void>({ method: 'DELETE', path: `/services/${ID}` }).catch(ignoreStatus(404)),
   };
 }

@@ -1,10 +1,10 @@
 import { fail } from '../../base/result.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { proxyPortConflictOf } from '../../model/sites/proxy-ports.ts';
-import { type Route, routeNameOf, routesOf } from '../../model/sites/route.ts';
+import { PROXY_VOLUME, type Route, routeNameOf, routesOf } from '../../model/sites/route.ts';
 import { type DesiredService, type ObservedStack, requiredPortsOf } from '../../model/stack.ts';
 
-/** Marks a stack invalid if it publishes a port of the proxy, or lacks a service that it routes to. Pure. */
+/** Marks a stack invalid if it has a port or the volume of the proxy, or lacks a service that it routes to. Pure. */
 export function withoutRouteConflicts(spec: ClusterSpec, stacks: readonly ObservedStack[]): readonly ObservedStack[] {
   const routes = routesOf(spec).filter(({ redirectTo }) => redirectTo === undefined);
   if (routes.length === 0) return stacks;
@@ -12,7 +12,8 @@ export function withoutRouteConflicts(spec: ClusterSpec, stacks: readonly Observ
     // A saved release cannot be corrected.
     if (!stack.desired?.ok || stack.rollback) return stack;
     const { services } = stack.desired.value;
-    const problem = portProblemOf(services, routes) ?? missingServiceOf(stack.name, services, routes);
+    const problem =
+      portProblemOf(services, routes) ?? volumeProblemOf(services) ?? missingServiceOf(stack.name, services, routes);
     return problem === undefined ? stack : { ...stack, desired: fail(problem) };
   });
 }
@@ -27,6 +28,14 @@ function portProblemOf(services: readonly DesiredService[], routes: readonly Rou
   return own && port !== '443/tcp'
     ? `the route ${routeNameOf(own)} leads to port ${own.port} of ${own.service}, which publishes another of its ports as ${port}: correct the route's port, or unpublish ${port}`
     : `${because}: unpublish it, or remove the routes`;
+}
+
+function volumeProblemOf(services: readonly DesiredService[]): string | undefined {
+  const user = services.find(({ mountPoints = [] }) => mountPoints.some(({ source }) => source === PROXY_VOLUME));
+  return (
+    user &&
+    `${user.name} mounts the volume ${PROXY_VOLUME}, which has the proxy's admin socket and keys: give the volume another name, or remove that mount`
+  );
 }
 
 function missingServiceOf(stack: string, services: readonly DesiredService[], routes: readonly Route[]) {

@@ -7,8 +7,6 @@ import { canonicalJson } from '../../model/hash.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Maintenance, windowAt } from '../../model/policy/maintenance.ts';
 import type { RetryIntent } from '../../model/retry.ts';
-import { diagnose } from '../../model/service/diagnosis.ts';
-import { proxyPortConflictOf } from '../../model/sites/proxy-ports.ts';
 import {
   isSameRoute,
   PROXY_KIND,
@@ -29,7 +27,8 @@ import type { ClusterRef } from '../../providers/refs.ts';
 import { type BackupStoresOptions, readBackupEnv } from '../backup-stores.ts';
 import { createAcmeLoader } from './acme-worker.ts';
 import type { Topology } from './proxy-service.ts';
-import type { SyncDeps } from './sync-routes.ts';
+import { downSinceOf, interruptedServicesOf, proxyFailureOf, proxyNodesOf } from './swarm-facts.ts';
+import type { PassTimes, SyncDeps } from './sync-routes.ts';
 
 /**
  * Maintains the proxy and the certificates in the background, because an order can take minutes. Only a reconciliation
@@ -63,6 +62,10 @@ interface SyncRequest {
   readonly stacks: readonly ObservedStack[];
   /** The versions to which services are withdrawn, and whose routes `ref` has. */
   readonly withdrawn?: readonly { readonly service: string; readonly hash: string | undefined }[];
+  /** The names of the stacks that are being deployed. */
+  readonly deploying?: readonly string[];
+  /** False while skep 0.12 may lead again. */
+  readonly mayAddLoader: boolean;
   readonly topology: Topology;
   readonly maintenance: Maintenance;
   readonly sink: EventSink;
@@ -70,12 +73,18 @@ interface SyncRequest {
   readonly mayWrite: () => boolean;
 }
 
-type ProxyHealth = Pick<SyncDeps, 'runsEverywhere' | 'isProxyUp' | 'proxyFailure'>;
+type PassInputs = Pick<SyncDeps, 'runsEverywhere' | 'isProxyUp' | 'proxyFailure' | 'interruptedServices' | 'previous'> &
+  PassTimes;
 
 interface ClusterRoutes {
   statuses: readonly RouteStatus[];
-  /** The names of the routes that the proxy may serve. Omitted before the first pass. */
-  served?: readonly string[];
+  /** The names of the routes that the proxy may serve. Omitted if that is unknown. */
+  served?: readonly string[] | undefined;
+  times?: PassTimes | undefined;
+  /** The routes of the spec in that pass. */
+  declared?: string;
+  /** See `downSinceOf`. */
+  downSince: ReadonlyMap<string, number>;
   /** `spec.https` in that pass. */
   settings?: string;
   /** When each running task of the proxy was first seen, in ms of the monotonic clock. */
@@ -101,26 +110,12 @@ const MIN_UPTIME_MS = 3_000;
 const ENGINE_TIMEOUT_MS = 60_000;
 const REMOVING = 'it was removed, and the proxy still serves it';
 
-/** The IDs of the nodes on which the proxy runs. */
-export function proxyNodesOf({ services, tasks, members }: SwarmView): readonly string[] {
-  const proxy = services.find(({ name }) => name === PROXY_SERVICE);
-  const running = tasks.filter((task) => task.serviceId === proxy?.id && task.state === 'running');
-  return members.flatMap(({ id, state }) =>
-    state === 'ready' && running.some(({ nodeId }) => nodeId === id) ? id : [],
-  );
-}
-
-/** Why the proxy's tasks fail. Undefined if they do not, or only wait for a task that is stopping. */
-export function proxyFailureOf({ services, members }: SwarmView): string | undefined {
-  const { failure, updating } = services.find(({ name }) => name === PROXY_SERVICE) ?? {};
-  // In an update, the new task waits for the ports of the old one.
-  if (!failure || updating) return undefined;
-  const { reason, message } = diagnose(failure, members);
-  // The tasks of a removed service, such as the user's former proxy, keep their ports until they have stopped.
-  return reason === 'PortInUse' && !proxyPortConflictOf(services) ? undefined : message;
-}
-
 const settingsOf = ({ spec }: RoutesRef['spec']): string => canonicalJson(spec.https ?? null);
+
+const versionOf = (spec: RoutesRef['spec']) => ({
+  settings: settingsOf(spec),
+  declared: canonicalJson(routesOf(spec)),
+});
 
 /** The code of a pass is loaded lazily, because most clusters have no routes. */
 export async function loadPassModules() {
@@ -138,6 +133,8 @@ export async function loadPassModules() {
 export function createRoutes(options: BackupStoresOptions, clock: Clock, load = loadPassModules): Routes {
   const hints = createHints<ClusterName>();
   const clusters = new Map<ClusterName, ClusterRoutes>();
+  /** The routes in each cluster's last status, until this controller has finished a pass. */
+  const inherited = new Map<ClusterName, readonly RouteStatus[]>();
   const passes = new Set<Promise<void>>();
   const closed = new AbortController();
   const loadAcme = createAcmeLoader();
@@ -149,7 +146,7 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
     return outdated ? fail(outdated) : ok(bytes.value.toString());
   }
 
-  async function pass(request: SyncRequest, health: ProxyHealth, signal: AbortSignal) {
+  async function pass(request: SyncRequest, inputs: PassInputs, signal: AbortSignal) {
     const { ref, provider, machines = [], waitingMachines = [], intents, mayWrite, topology, sink } = request;
     const { managerEngineOf, nodeEngineOf, createProxyStore, syncRoutes, selfCheck } = await load();
     const { image, acme, trustedProxies = [] } = ref.spec.spec.https ?? {};
@@ -167,7 +164,9 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
         intents,
         clock,
         sink,
-        ...health,
+        ...inputs,
+        members: request.swarm.members,
+        mayAddLoader: request.mayAddLoader,
         topology,
         trustedProxies,
         isWindowOpen: windowAt(request.maintenance, clock.now()).open,
@@ -185,16 +184,17 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
     });
   }
 
-  async function run(request: SyncRequest, state: ClusterRoutes, health: ProxyHealth, signal: AbortSignal) {
+  async function run(request: SyncRequest, state: ClusterRoutes, inputs: PassInputs, signal: AbortSignal) {
     const { cluster, spec } = request.ref;
     const { statuses: before, served: servedBefore } = state;
     try {
-      const { routes, served, nextAt, postponed = [] } = await pass(request, health, signal);
+      const { routes, served, times, nextAt, postponed = [] } = await pass(request, inputs, signal);
       const lasting = before.filter(
         ({ host, problem }) => postponed.includes(host) && problem && problem !== 'RouteRefused',
       );
       const statuses = routes.map((route) => lasting.find((other) => isSameRoute(other, route)) ?? route);
-      Object.assign(state, { statuses, served, settings: settingsOf(spec), nextAt, failures: 0 });
+      Object.assign(state, { statuses, served, times, ...versionOf(spec), nextAt, failures: 0 });
+      inherited.delete(cluster);
     } catch (error) {
       state.nextAt = clock.now() + RETRY_MS;
       state.failures += 1;
@@ -206,7 +206,7 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
       } as const;
       if (state.failures >= FAILURES_UNTIL_REPORTED) {
         state.statuses = routesOf(spec).map((route) => ({ ...statusIn(before, route), state: 'Failed', ...failure }));
-        state.settings = settingsOf(spec);
+        Object.assign(state, versionOf(spec));
       }
     }
     state.isRunning = false;
@@ -228,13 +228,16 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
 
   return {
     observe({ cluster, spec }, previous, swarm) {
-      const { statuses = [], served, settings = settingsOf(spec) } = clusters.get(cluster) ?? {};
+      const version = versionOf(spec);
+      const { statuses = [], served, ...last } = { ...version, ...clusters.get(cluster) };
+      if (!clusters.has(cluster) && previous.length > 0) inherited.set(cluster, previous);
       const declared = routesOf(spec).map((route): RouteStatus => {
         const status = statusIn([...statuses, ...previous], route);
-        if (settings === settingsOf(spec)) return status;
-        // The new settings may repair the proxy, so its failure must not fail the command that brings them.
-        if (status.problem === 'RouteRefused') return statusIn([], route);
-        return status.state === 'Configured' ? { ...status, isUpdating: true } : status;
+        const hasNewSettings = last.settings !== version.settings;
+        // The edit may repair the proxy, so its failure must not fail the command that brings the edit.
+        if (status.problem === 'RouteRefused' && (hasNewSettings || last.declared !== version.declared))
+          return statusIn([], route);
+        return status.state === 'Configured' && hasNewSettings ? { ...status, isUpdating: true } : status;
       });
       if (swarm && !swarm.services.some(({ name }) => name === PROXY_SERVICE)) return declared;
       const removed = previous
@@ -256,9 +259,14 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
     sync(request, outer) {
       const { ref, swarm, intents } = request;
       const routes = routesToSync(request);
-      const proxy = swarm.services.find(({ labels }) => labels[LABEL.kind] === PROXY_KIND.service);
+      const [proxy, loader] = [PROXY_KIND.service, PROXY_KIND.loader].map((kind) =>
+        swarm.services.find(({ labels }) => labels[LABEL.kind] === kind),
+      );
       const known = clusters.get(ref.cluster);
-      if (routes.length === 0 && !proxy) return void (known?.isRunning || clusters.delete(ref.cluster));
+      if (routes.length === 0 && !proxy && !loader) {
+        inherited.delete(ref.cluster);
+        return void (known?.isRunning || clusters.delete(ref.cluster));
+      }
       const eligible = swarm.members.filter(
         ({ state, availability }) => state === 'ready' && availability === 'active',
       );
@@ -271,7 +279,9 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
         isProxyUp: [...seenAt.values()].some((at) => now - at >= MIN_UPTIME_MS),
         proxyFailure: proxyFailureOf(swarm),
       };
-      if (known) known.seenAt = seenAt;
+      const downSince = downSinceOf(routes, swarm, known?.downSince, now);
+      if (known) Object.assign(known, { seenAt, downSince });
+      const loaders = swarm.tasks.filter(({ serviceId, state }) => serviceId === loader?.id && state === 'running');
       const versions = swarm.services.flatMap(({ name, version, ports = [] }) =>
         ports.some((port) => PROXY_PORTS.includes(port)) || routes.some(({ service }) => service === name)
           ? version
@@ -282,17 +292,31 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
         settingsOf(ref.spec),
         request.topology,
         versions,
+        [loader?.version ?? 0, ...loaders.map(({ id }) => id).sort()],
+        eligible.map(({ id }) => id).sort(),
         health,
         intents.at(-1)?.at ?? 0,
       ]);
       if (known?.isRunning) known.isOutdated ||= known.inputs !== inputs;
       if (known && (known.isRunning || (known.inputs === inputs && clock.now() < known.nextAt))) return;
       known?.timer.abort();
-      const started = { inputs, seenAt, nextAt: 0, isRunning: true, isOutdated: false, timer: new AbortController() };
-      const state = { statuses: [], failures: 0, ...known, ...started };
+      const started = {
+        inputs,
+        seenAt,
+        downSince,
+        nextAt: 0,
+        isRunning: true,
+        isOutdated: false,
+        timer: new AbortController(),
+      };
+      const state: ClusterRoutes = { statuses: [], failures: 0, ...known, ...started };
       clusters.set(ref.cluster, state);
       const signal = AbortSignal.any([outer, closed.signal]);
-      const running = run(request, state, health, signal).finally(() => passes.delete(running));
+      const previous = state.statuses.length > 0 ? state.statuses : (inherited.get(ref.cluster) ?? []);
+      const interruptedServices = interruptedServicesOf(routes, request.deploying ?? [], downSince, now);
+      const running = run(request, state, { ...health, ...state.times, previous, interruptedServices }, signal).finally(
+        () => passes.delete(running),
+      );
       passes.add(running);
     },
     hints: hints.subscribe,

@@ -2,22 +2,26 @@ import { mapLimit } from '../../base/concurrency.ts';
 import type { Result } from '../../base/result.ts';
 import { type AcmeSettings, LETS_ENCRYPT } from '../../model/cluster-spec/routes-schema.ts';
 import { PROXY_SERVICE, pendingStatusOf, type Route, type RouteStatus } from '../../model/sites/route.ts';
-import { type ApplyDeps, applyProxy, removeProxy } from './apply-proxy.ts';
-import { onePerHost } from './caddy-config.ts';
+import { type ApplyDeps, applyProxy } from './apply-proxy.ts';
+import { onePerHost, readCaddyConfig } from './caddy-config.ts';
 import { generateKey, parseCertificate, thumbprintOf } from './certificates.ts';
+import { type DeliveryInputs, deliveryOf, isDelivering } from './delivery.ts';
 import { type Delay, ensureCertificate, type OrderDeps } from './ensure-certificate.ts';
 import { renewalTimeOf } from './order-schedule.ts';
 import {
   answersChallenges,
   certificateOf,
   conflictOf,
+  currentConfigOf,
   isPaused,
+  isUpdating,
   isWanted,
   proxyOf,
   runningRoutesOf,
 } from './plan-proxy.ts';
 import { objectsOf, type ProxyState } from './proxy-store.ts';
-import { type RouteWork, refused, statusOf } from './route-status.ts';
+import { removeProxy } from './proxy-writes.ts';
+import { type RouteWork, refused, statusesOf } from './route-status.ts';
 import type { Obstacle } from './self-check.ts';
 
 /**
@@ -25,15 +29,23 @@ import type { Obstacle } from './self-check.ts';
  * swarm has, so it can be interrupted anywhere and repeated by another controller.
  */
 
-export interface SyncDeps extends ApplyDeps, Omit<OrderDeps, 'account' | 'selfCheck' | 'isUrgent'> {
+/** What a pass hands to the next one. A new controller starts without it, and only waits again. */
+export interface PassTimes extends Pick<DeliveryInputs, 'laggingSince'> {
+  /** Since when a reload has waited for a service, in ms of the monotonic clock. */
+  readonly postponedSince?: number | undefined;
+}
+
+export interface SyncDeps
+  extends Omit<ApplyDeps, 'thumbprint' | 'mayBeRedirected' | 'isHolding'>,
+    DeliveryInputs,
+    PassTimes,
+    Omit<OrderDeps, 'account' | 'selfCheck' | 'isUrgent'> {
   readonly routes: readonly Route[];
   /** The names of the declared stacks. */
   readonly stacks: readonly string[];
   readonly acme: AcmeSettings | undefined;
-  /** Whether a task of the proxy has run for longer than one that crashes at its start. */
-  readonly isProxyUp: boolean;
-  /** Why a task of the proxy has failed, if one has. */
-  readonly proxyFailure?: string | undefined;
+  /** The routed services that are being updated, or have just lost their last task. */
+  readonly interruptedServices: readonly string[];
   readFile(name: string): Promise<Result<string, string>>;
   selfCheck(host: string, thumbprint: string): Promise<Obstacle | null>;
 }
@@ -42,14 +54,16 @@ export interface RouteSyncResult {
   readonly routes: readonly RouteStatus[];
   /** The hosts whose order had to wait for the proxy, so that this pass learned nothing about their problems. */
   readonly postponed?: readonly string[];
-  /** The names of the routes that the proxy may serve on some node, including removed ones. */
-  readonly served: readonly string[];
+  /** The names of the routes that the proxy may serve on some node, including removed ones. Omitted if that is unknown. */
+  readonly served?: readonly string[] | undefined;
+  readonly times?: PassTimes;
   /** When the next pass has something to do, in ms since the epoch. */
   readonly nextAt: number;
 }
 
 const MAX_PARALLEL_ORDERS = 4;
 const AWAITING_PROXY = 'waiting until the proxy runs on every node';
+const MAX_POSTPONEMENT_MS = 2 * 60_000;
 const POLL_MS = 5_000;
 /** A pass that has neither written nor waited for longer than this does not read the swarm again. */
 const MAX_STATE_AGE_MS = 250;
@@ -80,26 +94,55 @@ export async function syncRoutes(deps: SyncDeps, signal: AbortSignal): Promise<R
   const ordered = hosts.flatMap(({ host, wanted, delay }) =>
     deps.routes.flatMap((route): RouteWork[] => (route.host === host ? [{ ...route, wanted, delay }] : [])),
   );
-  // The orders come first, so that one restart of the proxy brings all new certificates.
+  // The orders come first, so that one change of the proxy brings all new certificates.
   const isCurrent = store.writeCount() === writes && clock.monotonic() - readAt <= MAX_STATE_AGE_MS;
   const state = isCurrent ? first : await store.read();
-  const progress = await applyProxy(state, ordered, key === null ? null : thumbprintOf(key), deps);
-  const isSettled = progress === 'settled';
+  return updateProxy(state, ordered, key === null ? null : thumbprintOf(key), deps);
+}
+
+async function updateProxy(
+  state: ProxyState,
+  routes: readonly RouteWork[],
+  thumbprint: string | null,
+  deps: SyncDeps,
+): Promise<RouteSyncResult> {
+  const { cluster, clock, previous, postponedSince = clock.monotonic() } = deps;
+  const delivery = deliveryOf(state, deps, clock.monotonic());
+  const mayBeRedirected = routes.some(({ delay }) => delay?.mayBeRedirected);
+  const isHolding = clock.monotonic() - postponedSince < MAX_POSTPONEMENT_MS && mayHoldRequests(state, deps);
+  const progress = await applyProxy(state, routes, delivery, { ...deps, thumbprint, mayBeRedirected, isHolding });
+  const now = clock.now();
+  const times = { laggingSince: delivery?.laggingSince, ...(progress.state === 'postponed' && { postponedSince }) };
+  const served = isDelivering(state, delivery, now)
+    ? undefined
+    : runningRoutesOf(state, now).flatMap((running) => [...running.keys()]);
   const proxy = proxyOf(state);
-  const served = runningRoutesOf(state, clock.now()).flatMap((running) => [...running.keys()]);
   // During an update, the failure may be that of the version that is being replaced.
-  const isBroken = progress !== 'updating' && (!deps.isProxyUp || (proxy && isPaused(proxy)));
+  const isBroken = progress.state !== 'updating' && (!deps.isProxyUp || (proxy && isPaused(proxy)));
   if (isBroken && deps.proxyFailure !== undefined) {
     const because = `the proxy ${PROXY_SERVICE} cannot run: ${deps.proxyFailure}`;
-    return { routes: ordered.map((route) => refused(route, because)), served, nextAt: clock.now() + POLL_MS };
+    return { routes: routes.map((route) => refused(route, because)), served, times, nextAt: now + POLL_MS };
   }
-  const times = ordered.map((route) => route.delay?.until ?? dueTimeOf(route, state, 'due'));
+  const dueTimes = routes.map((route) => route.delay?.until ?? dueTimeOf(route, state));
+  const isAtRest = progress.state === 'settled' && !progress.rejected && !delivery?.awaited.length;
   return {
-    routes: ordered.map((route) => statusOf(route, state, isSettled, clock.now())),
+    routes: statusesOf(routes, { cluster, state, progress, delivery, previous, now }),
     served,
-    postponed: ordered.flatMap(({ host, delay }) => (delay?.isPostponed ? host : [])),
-    nextAt: Math.min(...times, isSettled ? NEVER : clock.now() + POLL_MS),
+    times,
+    postponed: routes.flatMap(({ host, delay }) => (delay?.isPostponed ? host : [])),
+    nextAt: Math.min(...dueTimes, isAtRest ? NEVER : now + POLL_MS),
   };
+}
+
+/** Caddy ties a held request to its configuration. An update may have started since the reconciliation, during an order. */
+function mayHoldRequests(state: ProxyState, { interruptedServices, clock }: SyncDeps): boolean {
+  const routes = [...readCaddyConfig(currentConfigOf(state)?.data).routes.values()];
+  return state.services.some(
+    (service) =>
+      routes.some(({ upstream }) => upstream?.startsWith(`${service.Spec.Name}:`)) &&
+      service.Spec.Mode?.Replicated?.Replicas !== 0 &&
+      (interruptedServices.includes(service.Spec.Name) || isUpdating(service, clock.now())),
+  );
 }
 
 async function orderDueCertificates(
@@ -114,7 +157,10 @@ async function orderDueCertificates(
   const thumbprint = thumbprintOf(key);
   const account = { directory: acme.directory ?? LETS_ENCRYPT, email: acme.email, key };
   const selfCheck = acme.selfCheck ? (host: string) => deps.selfCheck(host, thumbprint) : null;
-  const canAnswer = deps.isProxyUp && answersChallenges(state, thumbprint, deps.runsEverywhere, clock.now());
+  // A reload could fail the authority's request.
+  const isReloading = isDelivering(state, deliveryOf(state, deps, clock.monotonic()), clock.now());
+  const canAnswer =
+    deps.isProxyUp && !isReloading && answersChallenges(state, thumbprint, deps.runsEverywhere, clock.now());
   const soon = (): number => clock.now() + POLL_MS;
   async function order(route: RouteWork): Promise<Delay | null> {
     if (!canAnswer) return { message: AWAITING_PROXY, isPostponed: true, until: soon() };
@@ -124,13 +170,9 @@ async function orderDueCertificates(
       (error): Delay => ({ message: error.message, fault: 'other', until: soon() }),
     );
   }
-  const dueAt = (stage: 'early' | 'due') => routes.filter((route) => dueTimeOf(route, state, stage) <= clock.now());
-  const due = dueAt('due');
+  const due = routes.filter((route) => dueTimeOf(route, state) <= clock.now());
   // The first order creates the account, which concurrent orders would each try.
   const delays = await mapLimit(due, objectsOf(state, 'order').length > 0 ? MAX_PARALLEL_ORDERS : 1, order);
-  // A new certificate restarts the proxy anyway. An early renewal that fails is no problem yet.
-  const early = delays.includes(null) ? dueAt('early').filter((route) => !due.includes(route)) : [];
-  await mapLimit(early, MAX_PARALLEL_ORDERS, order);
   return routes.map((route) => ({ ...route, delay: delays[due.indexOf(route)] ?? route.delay }));
 }
 
@@ -159,8 +201,8 @@ async function storeOwnCertificate(route: Route, state: ProxyState, deps: SyncDe
 }
 
 /** When skep should order a certificate for the route. */
-function dueTimeOf({ host, wanted }: RouteWork, state: ProxyState, stage: 'early' | 'due'): number {
+function dueTimeOf({ host, wanted }: RouteWork, state: ProxyState): number {
   if (!('issuer' in wanted)) return NEVER;
   const certificate = certificateOf(state, host, wanted);
-  return certificate && isWanted(certificate, wanted) ? renewalTimeOf(certificate, stage) : 0;
+  return certificate && isWanted(certificate, wanted) ? renewalTimeOf(certificate, 'due') : 0;
 }

@@ -14,6 +14,7 @@ import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { diagnose } from '../../model/service/diagnosis.ts';
 import { hasOnlyExpectedExits } from '../../model/service/recycling.ts';
+import { LOADER_SERVICE } from '../../model/sites/route.ts';
 import type { Notice } from '../../model/status/status.ts';
 import { forwardedPortsOf } from '../../model/swarm/published-ports.ts';
 import { raftOf } from '../../model/swarm/quorum.ts';
@@ -152,7 +153,7 @@ function recurringCrashNotices(observed: Observed, desired: Desired | null): Not
   const { services = [], members = [] } = swarmOf(observed) ?? {};
   return services.flatMap((service): Notice[] => {
     const { name, recurringCrash } = service;
-    if (!recurringCrash) return [];
+    if (!recurringCrash || name === LOADER_SERVICE) return [];
     const isExpected = hasOnlyExpectedExits(service);
     if (isExpected && mutes.some(({ subject = name }) => subject === name)) return [];
     const { message, nextStep } = diagnose(recurringCrash, members);

@@ -39,6 +39,7 @@ import { moveOf } from './move.ts';
 import { withMovedTasks } from './moved-tasks.ts';
 import { noticesOf } from './notices.ts';
 import { portsStatusOf } from './ports.ts';
+import { withoutLoaderFaults } from './proxy-notices.ts';
 import { withRetainedCauses } from './services.ts';
 import { stacksOf, withFirstSteps } from './stacks.ts';
 import type { StatusInput } from './status-input.ts';
@@ -66,7 +67,7 @@ function statusFileOf(input: StatusInput): StatusFile {
   const jobs = jobsOf(input);
   const observedCounts = observedCountsOf(desired, observed, before?.status ?? null);
   const diagnosed = withRetainedCauses(withoutStartupCrashes(observedCounts, input), planned, input);
-  const counts = withDowntime(withBlockers(diagnosed, input), planned, input);
+  const counts = withoutLoaderFaults(withDowntime(withBlockers(diagnosed, input), planned, input));
   const stacks = withMovedTasks(withFirstSteps(planned, counts, input), counts, input);
   const driftEntries = driftOf(input);
   const ports = portsStatusOf(observed);

@@ -120,6 +120,7 @@ const NOTICE_ROWS = {
   BuiltImageLost: { ...WARNING, title: 'Built image is on no node' },
   RollbackImageLost: { ...WARNING, title: 'Rollback image is on no node' },
   ProxyOutdated: { ...ADVICE, title: 'The proxy runs a former default image' },
+  RoutesOutdated: { ...WARNING, title: 'A node serves outdated routes' },
   InstanceInStandby: { ...ADVICE, title: 'An instance is in Standby' },
   InstanceEvent: { ...WARNING, title: 'Scheduled EC2 event' },
   InstanceUnprotected: { ...QUIET_WARNING, title: 'No termination protection' },

@@ -1,4 +1,5 @@
 import { DEFAULT_PROXY_IMAGE } from '../cluster-spec/routes-schema.ts';
+import { splitImage } from '../image-reference.ts';
 import { LABEL } from '../swarm/labels.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 import { PROXY_KIND } from './route.ts';
@@ -21,13 +22,17 @@ export const isProxyImage = (image: string, declared: string | undefined): boole
 
 /**
  * The image to which a running proxy moves. Undefined if it keeps its image.
- * @param isEdited whether the proxy restarts anyway because a person changed its hosts or trusted proxies
+ * @param isEdited whether the proxy restarts anyway for a person's edit, whose plan has announced that
  */
 export function proxyImageChange(running: string, declared: string | undefined, isEdited: boolean): string | undefined {
   const wanted = declared ?? DEFAULT_PROXY_IMAGE;
   const stays = isEdited ? hasImageName(running, wanted) : isProxyImage(running, declared);
   return stays ? undefined : wanted;
 }
+
+/** Whether the image's tag names Caddy 2.7 or later, which can leave WebSockets open in a reload. 2.6 rejects that setting. */
+export const keepsWebSockets = (image: string): boolean =>
+  Number(/^v?2\.(\d+)/.exec(splitImage(image).tag ?? '')?.[1]) >= 7;
 
 /** The name of the proxy's image. Undefined if there is no proxy. */
 export function runningProxyImage(services: readonly ServiceView[] | null | undefined): string | undefined {

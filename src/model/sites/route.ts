@@ -6,8 +6,12 @@ import type { UnpassedCheck } from './http-check.ts';
 
 /** The global service that serves all routes of a cluster. */
 export const PROXY_SERVICE = 'skep-edge';
+/** The global service whose health check loads the current configuration into the proxy of its node. */
+export const LOADER_SERVICE = 'skep-edge-config';
+/** The tmpfs volume that both share. It has the proxy's admin socket, and its current configuration with all keys. */
+export const PROXY_VOLUME = 'skep-edge';
 /** The values of `skep.kind` on the proxy and on what belongs to it. */
-export const PROXY_KIND = { service: 'proxy', object: 'proxy-data' } as const;
+export const PROXY_KIND = { service: 'proxy', loader: 'proxy-loader', object: 'proxy-data' } as const;
 export const PROXY_PORTS: readonly string[] = ['80/tcp', '443/tcp'];
 
 /** What identifies a route. */
@@ -104,6 +108,6 @@ export function unreadyRouteOf(routes: readonly RouteStatus[] = []): UnpassedChe
   const route =
     routes.find(({ problem }) => problem === 'RouteRefused') ?? routes.find(({ state }) => state === 'Pending');
   const updating = routes.find(({ isUpdating }) => isUpdating);
-  if (!route && updating) return { message: 'the proxy is restarting, one node at a time', hasFailed: false };
+  if (!route && updating) return { message: 'a change of the proxy has not reached every node', hasFailed: false };
   return route && { message: `route ${routeNameOf(route)}: ${route.because}`, hasFailed: route.state === 'Failed' };
 }

@@ -70,6 +70,10 @@ export const routeStatusSchema = z.strictObject({
     .literal(true)
     .optional()
     .describe('Present only while a change of the proxy has not reached every node'),
+  outdatedNodes: z
+    .array(z.string())
+    .optional()
+    .describe('The nodes whose proxy may serve earlier routes and certificates; if absent: none'),
   problem: z.enum(ROUTE_PROBLEMS).optional().describe('See docs/reference/problems.md; if absent: none'),
   certificateExpiresAt: time('When its certificate expires; if absent: it has none').optional(),
 });

@@ -6,9 +6,11 @@ import type { ServiceView } from '../../model/swarm/swarm-view.ts';
 
 /** What the controller last observed, from a status file. Null if that is unknown. Pure. */
 
-const observationOf = (file: StatusFile | null) => (file?.status.observation ?? {}) as Partial<Observed>;
+type WithObservation = { readonly status: Partial<Pick<StatusFile['status'], 'observation'>> };
 
-export function observedServices(file: StatusFile | null): readonly ServiceView[] | null {
+const observationOf = (file: WithObservation | null) => (file?.status.observation ?? {}) as Partial<Observed>;
+
+export function observedServices(file: WithObservation | null): readonly ServiceView[] | null {
   const { swarm } = observationOf(file);
   return swarm?.ok && swarm.value ? readSwarmView(swarm.value).services : null;
 }

@@ -14,7 +14,8 @@ export async function assertPortsFree(plan: DeployPlan, caller: Caller): Promise
   const { located, paths, spec, current, status, stack, rendered } = plan;
   const own = rendered.desired.services.flatMap(({ name, ports, needs }) => portsOf(name, ports, needs?.hostPorts));
   const startsProxy = routesOf(current).length === 0 && routesOf(spec).length > 0;
-  if (own.length === 0 && !startsProxy) return;
+  const planned: ObservedStack = { name: stack.name, desired: ok(rendered.desired), inProgress: null, last: null };
+  if (own.length === 0 && !startsProxy && withoutRouteConflicts(spec, [planned])[0] === planned) return;
   const stacks = (spec.spec.stacks ?? []).filter(({ name }) => name !== stack.name);
   const ref = {
     cluster: spec.metadata.name as ClusterName,
@@ -33,7 +34,6 @@ export async function assertPortsFree(plan: DeployPlan, caller: Caller): Promise
       .filter(({ labels }) => !isReplaced(labels[STACK_LABEL]))
       .flatMap(({ name, ports = [], hostPorts }) => portsOf(name, ports, hostPorts)),
   ];
-  const planned: ObservedStack = { name: stack.name, desired: ok(rendered.desired), inProgress: null, last: null };
   const routeConflicts = withoutRouteConflicts(spec, [planned, ...(startsProxy ? others : [])]);
   const published = (observedServices(status) ?? [])
     .filter(({ labels }) => labels[STACK_LABEL] === stack.name)

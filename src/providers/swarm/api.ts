@@ -75,6 +75,8 @@ export interface ApiTaskSpec {
     readonly StopGracePeriod?: number;
     readonly Image?: string;
     readonly Mounts?: readonly ApiMount[] | null;
+    readonly Configs?: readonly { readonly ConfigID: string }[] | null;
+    readonly Secrets?: readonly object[] | null;
     /** `NAME=value` */
     readonly Env?: readonly string[] | null;
     readonly Sysctls?: Readonly<Record<string, string>> | null;

@@ -12,10 +12,12 @@ import { splitImage } from '../../model/image-reference.ts';
 import { type AsyncResult, detailOf } from '../../model/problem.ts';
 import { SIGKILL_EXIT_CODE } from '../../model/service/failure.ts';
 import type { LogEntry, ServiceInspection, TaskUsage } from '../../model/service/inspection.ts';
+import { PROXY_SERVICE } from '../../model/sites/route.ts';
 import type { Provider } from '../provider.ts';
 import type { ContainerRef, Services } from '../services.ts';
 import type { ApiContainer, ApiNode, ApiService, ApiTask } from './api.ts';
 import { healthCheckResultOf } from './exit-health.ts';
+import { readConfirmedFiles, withProxyFiles } from './proxy-files.ts';
 import { updateService, withRestartUpdate } from './service-updates.ts';
 import { parseService } from './service-view.ts';
 import { exitedReplicasOf, monitorMsOf } from './stack-facts.ts';
@@ -139,14 +141,19 @@ export function createEngineServices(
       }),
     logs,
     update: (cluster, service, update, signal) =>
-      onManager(cluster, (engine) =>
-        updateService(
+      onManager(cluster, async (engine) => {
+        const restartsProxy = update.force && service.name === PROXY_SERVICE;
+        const files = restartsProxy
+          ? await tryEngineCall(service.name, signal, () => readConfirmedFiles(engine, signal))
+          : ok(null);
+        if (!files.ok) return files;
+        return updateService(
           { engine, failpoint: noFailpoint, kind: 'restart-service', limitMs: REQUEST_TIMEOUT_MS },
           service,
-          (spec) => withRestartUpdate(spec, update),
+          (spec) => withRestartUpdate(withProxyFiles(spec, files.value), update),
           signal,
-        ),
-      ),
+        );
+      }),
     close() {
       for (const key of [...engines.keys()]) closeEngine(key);
     },

@@ -1,6 +1,7 @@
 import type { Engine } from '../../docker/engine.ts';
 import { holdsDatabase } from '../../model/data/database-directory.ts';
 import { databaseImageOf } from '../../model/data/database-image.ts';
+import { PROXY_VOLUME } from '../../model/sites/route.ts';
 import {
   isDiscarded,
   isLocalFolder,
@@ -80,7 +81,7 @@ export function localDataOf(
   runs: ReadonlyMap<string, ContainerRun> = new Map(),
 ): readonly LocalDataItem[] {
   const allItems = [
-    ...volumes.filter(({ Name }) => !ANONYMOUS_VOLUME.test(Name)).map(volumeItem),
+    ...volumes.filter((volume) => !ANONYMOUS_VOLUME.test(volume.Name) && !isProxyVolume(volume)).map(volumeItem),
     ...containers.flatMap(containerItems),
   ];
   const byKey = new Map(allItems.map((item) => [`${ORDER.indexOf(item.kind)} ${item.name}`, item]));
@@ -116,6 +117,9 @@ function writersBySource(containers: readonly ContainerRow[]): ReadonlyMap<strin
   }
   return writers;
 }
+
+/** Every node of a cluster with routes has it, and it leaves nothing on the disk. */
+const isProxyVolume = ({ Name, Options }: VolumeRow): boolean => Name === PROXY_VOLUME && Options?.type === 'tmpfs';
 
 const sourceOf = ({ Type, Name = '', Source = '' }: MountRow): string => (Type === 'volume' ? Name : Source);
 

@@ -65,6 +65,8 @@ export interface PushResult {
   readonly overridden: readonly string[];
   /** The stacks that have left the spec, and that keep running because its `deletionPolicy` is `Retain`. */
   readonly retained: readonly string[];
+  /** The controller's spec before and after the push. Omitted if either is unknown, as with git. */
+  readonly specs?: { readonly before: ClusterSpec; readonly after: ClusterSpec };
 }
 
 /** Each lost race means that another run has published, so this many runs can start at once. */
@@ -165,7 +167,9 @@ async function tryPush(
     ...(merge && isMerged ? await describeKept(merge, differing, paths) : []),
     ...(findOutsideLinks(located, paths.specs)?.warnings ?? []),
   ];
-  return { changes, notes, git, overridden: overridden.map(specsPath), retained };
+  const specs = remote?.document.spec &&
+    sent.document.spec && { before: remote.document.spec, after: sent.document.spec };
+  return { changes, notes, git, overridden: overridden.map(specsPath), retained, ...(specs && { specs }) };
 }
 
 async function describeKept(merge: SpecMerge, files: readonly string[], paths: Paths): Promise<readonly string[]> {

@@ -37,14 +37,22 @@ describe('the routes of skep deploy', () => {
       [true, false],
       [false, false],
       [true, false],
-      [true, true],
+      [true, false],
     ]);
+    expect(runs.map(({ output }) => output.includes('skep-edge reloads'))).toEqual([false, false, false, true]);
   });
 
   it('announce a restart if a routed service leaves its network', async () => {
     const { run, put } = await aRoutedProject();
     await put('My.Shop', { 'compose.override.yaml': 'services: {web: {networks: [front]}}\nnetworks: {front: {}}' });
     expect((await run()).output).toContain(RESTART);
+  });
+
+  it("are refused beside a mount of the proxy's volume", async () => {
+    const { run, put } = await aRoutedProject();
+    const override = 'services: {spy: {image: spy, volumes: ["edge:/edge:ro"]}}\nvolumes: {edge: {name: skep-edge}}';
+    await put('My.Shop', { 'compose.override.yaml': override });
+    expect(await run()).toEqual({ code: 2, output: expect.stringContaining('mounts the volume skep-edge') });
   });
 
   it('warn once that a published port closes', async () => {

@@ -87,6 +87,18 @@ it('skep push sends no path or redirect to a controller that would reject the sp
   ]);
 });
 
+it('skep push says that removing an application restarts the proxy', async () => {
+  const harness = await shopHarness();
+  const entry = (name: string) =>
+    `    - {name: ${name}, compose: [shop/compose.yaml], env: prod.env, routes: [{host: ${name}.test, service: web, port: 80}]}\n`;
+  for (const names of [['shop', 'blog'], ['shop']]) {
+    const fields = `  https: {acme: {email: ops@shop.test}}\n  stacks:\n${names.map(entry).join('')}`;
+    await put(harness.dir, 'clusters/prod.yaml', specOf('prod', RUNS_ON + fields));
+    expect(await harness.run('push'), harness.stderr.text()).toBe(0);
+  }
+  expect(harness.stdout.text()).toMatch(/- route blog.test.*\n.*skep-edge restarts .* loses its open connections/);
+});
+
 describe('a release that sends a spec', () => {
   it("retires no server that only the clone's own, older spec lacks", async () => {
     const harness = await shopHarness();

@@ -5,9 +5,9 @@ import { describeEvent } from '../../../src/base/events.ts';
 import { fail, ok } from '../../../src/base/result.ts';
 import type { orderCertificate } from '../../../src/controller/sites/acme.ts';
 import { readCaddyConfig } from '../../../src/controller/sites/caddy-config.ts';
-import type { proxyServiceOf } from '../../../src/controller/sites/proxy-service.ts';
+import type { loaderServiceOf, proxyServiceOf } from '../../../src/controller/sites/proxy-service.ts';
 import { createProxyStore, type ProxyApiNetwork } from '../../../src/controller/sites/proxy-store.ts';
-import { type SyncDeps, syncRoutes } from '../../../src/controller/sites/sync-routes.ts';
+import { type RouteSyncResult, type SyncDeps, syncRoutes } from '../../../src/controller/sites/sync-routes.ts';
 import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
 
@@ -34,13 +34,38 @@ interface Resource {
   readonly ID: string;
   Spec: { readonly Name: string } & Record<string, unknown>;
   PreviousSpec?: unknown;
+  UpdatedAt?: string;
+  UpdateStatus?: { readonly State: string; readonly StartedAt: string } | undefined;
 }
 
-/** A swarm's services, configs and secrets in memory, and an authority. Each pass starts as a new controller would. */
+type LoaderTask = ReturnType<typeof loaderServiceOf>['TaskTemplate'];
+
+const aNode = (hostname: string) => ({
+  ...{ id: hostname, hostname, state: 'ready' as const, engineVersion: '28.5.2' },
+  availability: 'active' as 'active' | 'pause',
+  runsProxy: true,
+  canStartLoader: true,
+  /** The spec of its running loader. */
+  loader: undefined as LoaderTask | undefined,
+});
+
+/** How long Docker takes to find that a loader's health check never passes. */
+const UNHEALTHY_MS = 67_000;
+
+/** A swarm's services, configs and secrets in memory, and an authority. A pass knows only the result of the last one. */
 export function aSwarm(...hosts: string[]) {
   const web = { ID: 'web', Spec: { Name: 'shop_web', TaskTemplate: { Networks: [{ Target: 'net' }] } } };
   const lists: Record<string, Resource[]> = { services: [web], configs: [], secrets: [] };
-  const world = { now: Date.UTC(2026, 0, 1), orders: [] as { host: string; at: number }[], writes: 0, diesAtWrite: -1 };
+  const world = {
+    now: Date.UTC(2026, 0, 1),
+    orders: [] as { host: string; at: number }[],
+    writes: 0,
+    diesAtWrite: -1,
+    serviceLists: 0,
+    /** Caddy rejects a configuration with this host. */ invalidHost: 'none',
+    isProxyUp: true,
+  };
+  const members = [aNode('m1'), aNode('w1')] as const;
   const networks: ProxyApiNetwork[] = [{ Id: 'net' }];
   const events: string[] = [];
   /**
@@ -70,9 +95,43 @@ export function aSwarm(...hosts: string[]) {
     networks.push({ Id: 'own', ...(body as object) });
     return { Id: 'own' };
   }
+  const serviceNamed = (name: string) => lists.services?.find(({ Spec }) => Spec.Name === name);
+  const configOf = (task: unknown): string => {
+    const id = (task as LoaderTask | undefined)?.ContainerSpec.Configs[0]?.ConfigID;
+    return atob(String(lists.configs?.find(({ ID }) => ID === id)?.Spec.Data ?? btoa('{}')));
+  };
+  /** Docker replaces the loader's task on each active node, and rolls an update back that fails on all of them. */
+  function runLoaders(): void {
+    const loader = serviceNamed('skep-edge-config');
+    const ageMs = world.now - Date.parse(loader?.UpdatedAt ?? '');
+    const task = loader?.Spec.TaskTemplate as LoaderTask | undefined;
+    const isValid = ageMs > 0 && world.isProxyUp && !configOf(task).includes(`"${world.invalidHost}"`);
+    const active = members.filter(({ availability }) => availability === 'active');
+    for (const node of active)
+      if (!node.canStartLoader || JSON.stringify(node.loader) !== JSON.stringify(task))
+        node.loader = isValid && node.runsProxy && node.canStartLoader ? task : undefined;
+    if (loader?.UpdateStatus?.State !== 'updating') return;
+    const { StartedAt } = loader.UpdateStatus;
+    if (active.some((node) => node.loader)) loader.UpdateStatus = { State: 'completed', StartedAt };
+    else if (ageMs >= UNHEALTHY_MS) {
+      const UpdatedAt = new Date(Date.parse(StartedAt) + UNHEALTHY_MS - 1).toISOString();
+      const UpdateStatus = { State: 'rollback_completed', StartedAt };
+      Object.assign(loader, { Spec: loader.PreviousSpec, PreviousSpec: undefined, UpdatedAt, UpdateStatus });
+      runLoaders();
+    }
+  }
+  function tasks() {
+    const running = (name: string, NodeID: string, Spec: unknown) =>
+      Spec ? { ServiceID: serviceNamed(name)?.ID, NodeID, Spec, Status: { State: 'running' } } : [];
+    return members.flatMap(({ id, runsProxy, loader }) =>
+      [running('skep-edge', id, world.isProxyUp && runsProxy && {}), running('skep-edge-config', id, loader)].flat(),
+    );
+  }
   async function call({ method, path, body }: EngineCall) {
     const [, kind = '', id] = path.split('/');
     if (kind === 'networks') return callNetworks({ method, path, body } as EngineCall);
+    if (kind === 'tasks') return tasks();
+    if (kind === 'services' && method === 'GET' && ++world.serviceLists) runLoaders();
     if (kind === 'images') return inspectImage(id);
     if (kind === 'containers') return image.running ? [{ ImageID: 'sha256:running' }] : [];
     const list = lists[kind] ?? [];
@@ -85,6 +144,10 @@ export function aSwarm(...hosts: string[]) {
     if (id === 'create') list.push({ ID, Spec });
     else if (found && method === 'POST') Object.assign(found, { Spec, PreviousSpec: found.Spec });
     else if (found) list.splice(list.indexOf(found), 1);
+    const loader = Spec?.Name === 'skep-edge-config' && serviceNamed(Spec.Name);
+    const StartedAt = new Date(world.now).toISOString();
+    if (loader)
+      Object.assign(loader, { UpdatedAt: StartedAt, UpdateStatus: found && { State: 'updating', StartedAt } });
     return { ID };
   }
   const { signal } = new AbortController();
@@ -99,6 +162,10 @@ export function aSwarm(...hosts: string[]) {
     isWindowOpen: true,
     runsEverywhere: true,
     isProxyUp: true,
+    mayAddLoader: true,
+    members,
+    interruptedServices: [],
+    previous: [],
     sink: { emit: (code, data) => void events.push(describeEvent(code, data)) },
     intents: [],
     clock: { now: () => world.now, monotonic: () => world.now, sleep: () => new Promise(() => {}) },
@@ -109,12 +176,19 @@ export function aSwarm(...hosts: string[]) {
     selfCheck: async () => null,
     order: async (host) => ok(await issue(host, world.now)),
   };
-  function pass(more: Partial<Deps> = {}) {
+  let last: RouteSyncResult | undefined;
+  async function pass(more: Partial<Deps> = {}) {
+    world.isProxyUp = more.isProxyUp ?? true;
     const order: Deps['order'] = (...args) => {
       world.orders.push({ host: args[0], at: world.now });
       return (more.order ?? deps.order)(...args);
     };
-    return syncRoutes({ ...deps, ...more, loadAcme: async () => ({ orderCertificate: order }) }, signal);
+    const known = { previous: last?.routes ?? [], ...last?.times };
+    last = await syncRoutes(
+      { ...deps, ...known, ...more, loadAcme: async () => ({ orderCertificate: order }) },
+      signal,
+    );
+    return last;
   }
   async function run(ms: number, stepMs: number, more: Partial<Deps> = {}) {
     for (const end = world.now + ms; world.now < end; world.now += stepMs) await pass(more);
@@ -123,10 +197,29 @@ export function aSwarm(...hosts: string[]) {
   const proxy = () =>
     lists.services?.find(({ Spec }) => Spec.Name === 'skep-edge')?.Spec as unknown as ReturnType<typeof proxyServiceOf>;
   const restarts = () => events.filter((event) => event.startsWith('proxy restarts'));
-  /** The configuration that the proxy has last been given. */
-  function served() {
-    const id = proxy().TaskTemplate.ContainerSpec.Configs[0]?.ConfigID;
-    return readCaddyConfig(atob(String(lists.configs?.find(({ ID }) => ID === id)?.Spec.Data)));
-  }
-  return { served, call, lists, networks, image, events, world, deps, pass, run, proxy, restarts };
+  const reloads = () => events.filter((event) => event.startsWith('proxy reloads'));
+  const loader = () => serviceNamed('skep-edge-config')?.Spec as ReturnType<typeof loaderServiceOf> | undefined;
+  /** The configuration that the first node serves. */
+  const served = () => readCaddyConfig(configOf(members[0].loader ?? proxy().TaskTemplate));
+  /** What that node serves after a boot. */
+  const booted = () => readCaddyConfig(configOf(proxy().TaskTemplate));
+  return {
+    served,
+    booted,
+    reloads,
+    loader,
+    members,
+    serviceNamed,
+    call,
+    lists,
+    networks,
+    image,
+    events,
+    world,
+    deps,
+    pass,
+    run,
+    proxy,
+    restarts,
+  };
 }

@@ -20,7 +20,7 @@ describe.each(['oneNode', 'severalNodes'] as const)('with %s, a proxy that skep 
   /** Its service names only the tag. That has moved since, in the registry and on the manager. */
   async function aProxy() {
     const swarm = aSwarm('shop.test');
-    await swarm.run(5 * MINUTE, MINUTE, { topology, image: 'caddy:2.11' });
+    await swarm.run(5 * MINUTE, MINUTE, { topology, image: 'caddy:2.11', mayAddLoader: false });
     swarm.proxy().TaskTemplate.ContainerSpec.Image = 'caddy:2.11';
     Object.assign(swarm.image, { running: 'sha256:old', pulled: 'sha256:newer', digest: 'sha256:new' });
     swarm.events.length = 0;
@@ -37,7 +37,7 @@ describe.each(['oneNode', 'severalNodes'] as const)('with %s, a proxy that skep 
       expect([restarts().length, imageOf()]).toEqual([1, 'caddy:2.11@sha256:old']);
       registry.digest = undefined;
       await run(61 * DAY, { image });
-      expect([restarts().length, imageOf()]).toEqual([2, 'caddy:2.11@sha256:old']);
+      expect([restarts().length, imageOf()]).toEqual([1, 'caddy:2.11@sha256:old']);
     },
   );
 
@@ -57,6 +57,17 @@ describe.each(['oneNode', 'severalNodes'] as const)('with %s, a proxy that skep 
       ['proxy restarts: shop.test now leads to shop_web:3000'],
       'caddy:2.11@sha256:old',
     ]);
+  });
+
+  it('that has a loader keeps its image in a reload, and moves in the restart for another application', async () => {
+    const { run, restarts, imageOf, routes, networks, lists } = await aProxy();
+    await run(61 * DAY);
+    await run(5 * MINUTE, { routes });
+    expect([restarts().length, imageOf()]).toEqual([1, 'caddy:2.11@sha256:old']);
+    networks.push({ Id: 'blog', Labels: { 'com.docker.stack.namespace': 'blog' } });
+    lists.services?.push({ ID: 'blog', Spec: { Name: 'blog_web', TaskTemplate: { Networks: [{ Target: 'blog' }] } } });
+    await run(5 * MINUTE, { routes: [...routes, { stack: 'blog', host: 'blog.test', service: 'blog_web', port: 80 }] });
+    expect([restarts().length, imageOf()]).toEqual([2, 'caddy:2.11.9@sha256:new']);
   });
 
   it('moves when the spec names the image, as the notice advises', async () => {
@@ -91,7 +102,7 @@ describe('a proxy of skep 0.9 on a worker', () => {
   /** The worker has only `caddy:2.11`. The manager can pull, and the tag has moved. */
   async function aProxy(worker: Partial<NodeImageStore>, onManager: string | undefined) {
     const swarm = aSwarm('shop.test');
-    await swarm.run(5 * MINUTE, MINUTE, { image: 'caddy:2.11' });
+    await swarm.run(5 * MINUTE, MINUTE, { image: 'caddy:2.11', mayAddLoader: false });
     Object.assign(swarm.image, { running: onManager, pulled: 'sha256:newer', digest: 'sha256:newer' });
     const node: NodeImageStore = {
       runningImageId: async () => 'sha256:id',
@@ -114,7 +125,10 @@ describe('a proxy of skep 0.9 on a worker', () => {
 
   it('gets neither a digest nor a new default if the worker reaches no registry', async () => {
     const imageAfter = await aProxy({ pullImage: async () => new Error('no such host') }, 'sha256:old');
-    expect([await imageAfter(61 * DAY), await imageAfter(MINUTE, trusting)]).toEqual(['caddy:2.11', 'caddy:2.11']);
+    expect([await imageAfter(61 * DAY, { mayAddLoader: false }), await imageAfter(MINUTE, trusting)]).toEqual([
+      'caddy:2.11',
+      'caddy:2.11',
+    ]);
   });
 
   it('is renewed although the worker does not respond', async () => {
@@ -164,7 +178,7 @@ describe('a worker that joins after the digest was pinned', () => {
 it('several nodes get no digest that the registry does not confirm, because each may have loaded the image', async () => {
   const { run, image, proxy } = aSwarm('shop.test');
   image.running = 'sha256:loaded';
-  await run(62 * DAY, DAY);
+  await run(5 * MINUTE, MINUTE);
   expect(proxy().TaskTemplate.ContainerSpec.Image).toBe(DEFAULT_PROXY_IMAGE);
 });
 

@@ -8,9 +8,9 @@ type Swarm = ReturnType<typeof aSwarm>;
 
 const networksOf = ({ proxy }: Swarm) => proxy().TaskTemplate.Networks.map(({ Target }) => Target);
 
-async function aServingSwarm(...hosts: string[]) {
-  const swarm = aSwarm(...hosts);
-  await swarm.run(5 * MINUTE, MINUTE);
+async function aServingSwarm(settings = {}) {
+  const swarm = aSwarm('shop.test');
+  await swarm.run(5 * MINUTE, MINUTE, settings);
   swarm.events.length = 0;
   return swarm;
 }
@@ -91,17 +91,17 @@ describe('on several nodes, the proxy', () => {
 
 describe("the proxy's networks", () => {
   it("get a new stack's network in the same restart as its route", async () => {
-    const swarm = await aServingSwarm('shop.test');
+    const swarm = await aServingSwarm();
     const routes = [...swarm.deps.routes, { stack: 'blog', host: 'blog.test', service: 'blog_web', port: 80 }];
     await swarm.run(5 * MINUTE, MINUTE, { routes });
-    swarm.networks.push({ Id: 'blog' });
+    swarm.networks.push({ Id: 'blog', Labels: { 'com.docker.stack.namespace': 'blog' } });
     swarm.lists.services?.push({
       ID: 'blog',
       Spec: { Name: 'blog_web', TaskTemplate: { Networks: [{ Target: 'blog' }] } },
     });
     expect(await swarm.run(5 * MINUTE, MINUTE, { routes })).toMatchObject(Array(2).fill({ state: 'Configured' }));
     expect([swarm.restarts(), networksOf(swarm).sort()]).toEqual([
-      ['proxy restarts: blog.test was added'],
+      ['proxy restarts: it joins the network of blog'],
       ['blog', 'net'],
     ]);
     expect(swarm.world.orders).toHaveLength(2);
@@ -135,29 +135,18 @@ describe("the proxy's networks", () => {
 });
 
 describe('a renewal', () => {
-  it('takes along the certificates that are nearly due, in one restart, and each step is an event', async () => {
-    const { run, deps, events, restarts } = aSwarm('a.test', 'b.test', 'c.test', 'd.test');
-    for (const [count, days] of [
-      [1, 5],
-      [2, 5],
-      [3, 30],
-      [4, 1],
-    ] as const)
-      await run(days * DAY, DAY / 4, { routes: deps.routes.slice(0, count) });
-    events.length = 0;
-    await run(30 * DAY, DAY);
-    expect(restarts()).toEqual([
-      `proxy restarts: ${[...'abc'].map((name) => `${name}.test has a new certificate`).join('; ')}`,
-    ]);
-    expect(events.map((event) => event.split(':')[0]).sort()).toEqual([
-      ...Array(3).fill('certificate ordered'),
-      ...Array(3).fill('certificate renewed'),
-      'proxy restarts',
+  it('has an event for each step', async () => {
+    const { run, events } = await aServingSwarm();
+    await run(61 * DAY, DAY);
+    expect(events.map((event) => event.split(':')[0])).toEqual([
+      'certificate ordered',
+      'certificate renewed',
+      'proxy reloads',
     ]);
   });
 
-  it('restarts the proxy when the maintenance window opens', async () => {
-    const { run, restarts, world } = await aServingSwarm('shop.test');
+  it('restarts a proxy without a loader when the maintenance window opens', async () => {
+    const { run, restarts, world } = await aServingSwarm({ mayAddLoader: false });
     const [route] = await run(65 * DAY, DAY, { isWindowOpen: false });
     expect([world.orders.length, restarts(), route?.certificateExpiresAt]).toEqual([
       2,
@@ -170,7 +159,7 @@ describe('a renewal', () => {
   });
 
   it('waits for the window only until a sixth of the lifetime remains', async () => {
-    const { run, restarts } = await aServingSwarm('shop.test');
+    const { run, restarts } = await aServingSwarm({ mayAddLoader: false });
     await run(74 * DAY, DAY, { isWindowOpen: false });
     expect(restarts()).toHaveLength(0);
     await run(DAY, HOUR, { isWindowOpen: false });
@@ -180,14 +169,14 @@ describe('a renewal', () => {
   it.each(['192.0.2.1 is dead', 'status 403'])(
     'names the obstacle "%s", and waits for it only until a sixth of the lifetime remains',
     async (message) => {
-      const { run, world, restarts } = await aServingSwarm('shop.test');
+      const { run, world, reloads } = await aServingSwarm();
       const selfCheck = async () => ({ isDns: true, message });
       const named = { problem: 'CertificateRenewalFailed', because: expect.stringContaining(message) };
       expect([await run(74 * DAY, DAY, { selfCheck }), world.orders.length]).toMatchObject([[named], 1]);
       const order = async () => fail({ message: 'timeout' });
       expect([await run(DAY, DAY, { selfCheck, order }), world.orders.length]).toMatchObject([[named], 2]);
       await run(HOUR, MINUTE, { selfCheck });
-      expect([world.orders.length, restarts()]).toEqual([3, ['proxy restarts: shop.test has a new certificate']]);
+      expect([world.orders.length, reloads()]).toEqual([3, ['proxy reloads: shop.test has a new certificate']]);
     },
   );
 });
@@ -202,7 +191,8 @@ describe('on one node, the proxy', () => {
     await swarm.run(5 * MINUTE, MINUTE, oneNode);
     expect([imageOf(swarm), swarm.restarts().length]).toEqual(['caddy:2.11.9@sha256:1', 1]);
     swarm.image.digest = undefined;
-    await swarm.run(61 * DAY, DAY, oneNode);
+    swarm.networks[0] = { Id: 'net', Internal: true };
+    await swarm.run(5 * MINUTE, MINUTE, oneNode);
     expect([imageOf(swarm), swarm.restarts().length]).toEqual(['caddy:2.11.9@sha256:1', 2]);
   });
 
@@ -212,10 +202,11 @@ describe('on one node, the proxy', () => {
   ])('names an image %s so that Docker asks no registry, and only until the cluster grows', async (_, pulled, name) => {
     const swarm = aSwarm('shop.test');
     swarm.image.pulled = pulled;
-    await swarm.run(62 * DAY, DAY, oneNode);
-    expect([imageOf(swarm), swarm.restarts().length]).toEqual([name, 2]);
-    await swarm.pass();
-    expect(imageOf(swarm)).toBe('caddy:2.11.9');
+    await swarm.run(5 * MINUTE, MINUTE, oneNode);
+    const images = () => [imageOf(swarm), swarm.loader()?.TaskTemplate.ContainerSpec.Image];
+    expect([images(), swarm.restarts().length]).toEqual([[name, name], 1]);
+    await swarm.run(5 * MINUTE, MINUTE);
+    expect(images()).toEqual(['caddy:2.11.9', 'caddy:2.11.9']);
   });
 
   it('gets its drain back when the cluster grows', async () => {

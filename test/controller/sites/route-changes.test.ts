@@ -2,7 +2,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { failedChecks } from '../../../src/controller/plan/stacks/health/http-checks.ts';
 import { createHttpChecks } from '../../../src/controller/sites/http-checks.ts';
-import { createRoutes, loadPassModules, proxyFailureOf } from '../../../src/controller/sites/routes.ts';
+import { createRoutes, loadPassModules } from '../../../src/controller/sites/routes.ts';
+import { proxyFailureOf } from '../../../src/controller/sites/swarm-facts.ts';
 import { isoTime } from '../../../src/model/iso-time.ts';
 import { type RouteStatus, unreadyRouteOf } from '../../../src/model/sites/route.ts';
 import type { ObservedStack } from '../../../src/model/stack.ts';
@@ -18,7 +19,7 @@ const to = (host: string, port = 80) => ({ host, service: 'web', port });
 /** A new controller for a proxy that serves these hosts from port 80. The stack's files have the hash `new`. */
 async function aController(...hosts: string[]) {
   const swarm = aSwarm(...hosts);
-  const { deps, world, lists } = swarm;
+  const { deps, world } = swarm;
   let statuses: readonly RouteStatus[] = await swarm.run(5 * MINUTE, MINUTE);
   const modules = { ...(await loadPassModules()), managerEngineOf: () => ({ call: swarm.call, close() {} }) as never };
   const routes = createRoutes({ specs: '' } as never, deps.clock, async () => modules);
@@ -34,33 +35,35 @@ async function aController(...hosts: string[]) {
       aService('shop_web', { labels: { 'skep.deployed': 'new' }, ...web }),
       ...(swarm.proxy() ? [aService('skep-edge', { labels: { 'skep.kind': 'proxy' } })] : []),
     ];
-    const view = aSwarmView({ services });
+    const view = { ...aSwarmView({ services }), members: swarm.members as never };
     statuses = routes.observe(ref, statuses, view);
     const request = { ref, swarm: view, stacks, intents: [], sink: deps.sink, provider: {} as never };
     routes.sync(
-      { ...request, topology: 'severalNodes', maintenance: aDesired().maintenance, mayWrite: () => true },
+      {
+        ...request,
+        topology: 'severalNodes',
+        maintenance: aDesired().maintenance,
+        mayAddLoader: true,
+        mayWrite: () => true,
+      },
       signal,
     );
     await new Promise(setImmediate);
     world.now += 10_000;
     return statuses;
   }
-  function setUpdateState(State: string): void {
-    const proxy = lists.services?.find(({ Spec }) => Spec.Name === 'skep-edge');
-    Object.assign(proxy ?? {}, { UpdateStatus: { State, StartedAt: new Date(world.now).toISOString() } });
-  }
   swarm.events.length = 0;
-  return { ...swarm, reconcile, setUpdateState };
+  return { ...swarm, reconcile };
 }
 
 describe('a removed route', () => {
-  it('delays the wait until every node has restarted without it', async () => {
-    const { reconcile, setUpdateState } = await aController('a.test', 'b.test');
+  it('delays the wait until every node has reloaded without it', async () => {
+    const { reconcile, members } = await aController('a.test', 'b.test');
     const removed = async () => (await reconcile([to('a.test')])).find(({ host }) => host === 'b.test')?.state;
+    members[1].canStartLoader = false;
     expect(await removed()).toBe('Pending');
-    setUpdateState('updating');
     expect([await removed(), await removed()]).toEqual(['Pending', 'Pending']);
-    setUpdateState('completed');
+    members[1].canStartLoader = true;
     expect([await removed(), await removed()]).toEqual(['Pending', undefined]);
   });
 
@@ -93,17 +96,17 @@ describe('a changed port', () => {
     ['is being rolled out', { updating: true }],
     ['has stopped', { deployment: { specHash: '', monitorMs: 0, startedAt: 0, runsOnlyOldTasks: true } }],
   ])('is not applied while its release %s', async (_, web) => {
-    const { reconcile, restarts } = await aController('a.test');
+    const { reconcile, reloads } = await aController('a.test');
     expect(await reconcile(moved, web)).toMatchObject([{ state: 'Pending' }]);
-    expect([await reconcile(moved, web), restarts()]).toMatchObject([
+    expect([await reconcile(moved, web), reloads()]).toMatchObject([
       [{ state: 'Pending', because: expect.stringContaining('leads to shop_web:80 until') }],
       [],
     ]);
     await reconcile(moved);
     await reconcile(moved);
-    expect([unreadyRouteOf(await reconcile(moved)), restarts()]).toEqual([
+    expect([unreadyRouteOf(await reconcile(moved)), reloads()]).toEqual([
       undefined,
-      ['proxy restarts: a.test now leads to shop_web:3000'],
+      ['proxy reloads: a.test now leads to shop_web:3000'],
     ]);
   });
 

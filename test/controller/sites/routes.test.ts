@@ -16,8 +16,8 @@ describe('a route', () => {
     await run(44 * DAY, DAY);
     expect([world.orders.length, world.writes]).toEqual([1, writes]);
     await run(130 * DAY, DAY);
-    // Docker's previous version of the proxy needs the previous certificate. The third secret is the placeholder.
-    expect([world.orders.length, lists.secrets?.length]).toEqual([4, 3]);
+    // The loader's previous version and the proxy's boot need a certificate each. The fourth secret is the placeholder.
+    expect([world.orders.length, lists.secrets?.length]).toEqual([4, 4]);
   });
 
   it('is not ready for skep wait until the proxy has its new port', async () => {
@@ -106,7 +106,7 @@ describe('a route', () => {
   it('stays with its service until the one that replaces it exists', async () => {
     const { run, lists, deps } = aSwarm('shop.test');
     await run(5 * MINUTE, MINUTE);
-    const proxy = () => JSON.stringify(lists.services?.find(({ Spec }) => Spec.Name === 'skep-edge'));
+    const proxy = () => JSON.stringify(lists.services?.filter(({ Spec }) => Spec.Name.startsWith('skep-edge')));
     const before = proxy();
     const routes = deps.routes.map((route) => ({ ...route, service: 'shop_app' }));
     expect([await run(2 * MINUTE, MINUTE, { routes }), proxy()]).toMatchObject([[{ state: 'Pending' }], before]);
@@ -118,7 +118,7 @@ describe('a route', () => {
   it('keeps its port while the files of its stack are invalid', async () => {
     const { run, lists, deps } = aSwarm('shop.test');
     await run(5 * MINUTE, MINUTE);
-    const proxy = () => JSON.stringify(lists.services?.find(({ Spec }) => Spec.Name === 'skep-edge'));
+    const proxy = () => JSON.stringify(lists.services?.filter(({ Spec }) => Spec.Name.startsWith('skep-edge')));
     const before = proxy();
     const routes = deps.routes.map((route) => ({ ...route, port: 81 }));
     await run(2 * MINUTE, MINUTE, { routes: routes.map((route) => ({ ...route, isFrozen: true })) });

@@ -2,7 +2,7 @@ import { ownAddressFor, startAcmeLab } from '../real-cluster/acme-lab.ts';
 import type { ManagersSite } from './managers.ts';
 
 /** No registry listens there, so the server uses the image that it has. */
-const PROXY_IMAGE = '127.0.0.1:1/caddy:test';
+const PROXY_IMAGE = '127.0.0.1:1/caddy:2.11.9';
 
 /**
  * Starts a certificate authority for one server, makes the server trust it, and gives the server the proxy's image. Call it before

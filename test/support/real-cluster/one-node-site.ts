@@ -11,7 +11,7 @@ import { startSkep } from './controller-process.ts';
 import { startRealCluster } from './real-cluster.ts';
 
 /** No registry listens there, so the node uses the image that it has. */
-const CADDY = 'localhost:1/caddy:test';
+const CADDY = 'localhost:1/caddy:2.11.9';
 
 /** One real node that is ready for `skep deploy --route`: Pebble issues the certificates of these hosts. */
 export async function startOneNodeSite(name: string, subnet: number, hosts: readonly string[]) {

@@ -17,9 +17,9 @@ import { startSkep } from './controller-process.ts';
 import { startRealCluster } from './real-cluster.ts';
 
 /** No registry listens there, so a node uses the image that it has. */
-export const CADDY = 'localhost:1/caddy:test';
+export const CADDY = 'localhost:1/caddy:2.11.9';
 
-/** One replica that needs three seconds to listen, and serves its version, `/cgi-bin/echo` and the endless `/cgi-bin/stream`. */
+/** One replica that needs three seconds to listen, and serves its version, `/cgi-bin/echo`, the `/cgi-bin/length` of an upload and the endless `/cgi-bin/stream`. */
 export const slowService = (version: string, port = 8080) => ({
   image: SERVICE_IMAGE,
   command: ['sh', '-c', SLOW_SERVER],
@@ -29,7 +29,22 @@ export const slowService = (version: string, port = 8080) => ({
 const SLOW_SERVER = `mkdir -p /tmp/www/cgi-bin; cd /tmp/www; echo "$$VERSION" >index.html
 printf '#!/bin/sh\\necho; head -c "$$CONTENT_LENGTH"' >cgi-bin/echo
 printf '#!/bin/sh\\necho; while echo event; do sleep 1; done' >cgi-bin/stream
+printf '#!/bin/sh\\nn=$$(head -c "$$CONTENT_LENGTH" | wc -c); echo; echo $$n' >cgi-bin/length
 chmod +x cgi-bin/*; sleep 3; trap 'kill $$!; sleep 1; exit' TERM; httpd -f -p $$PORT & wait`;
+
+/** Accepts an upgrade to WebSocket, and echoes what follows. */
+const ECHO_SERVER = String.raw`cat >/tmp/echo <<'END'
+while read -r line && [ ${'$$'}{#line} -gt 1 ]; do case $$line in Upgrade:*) upgrade=1 ;; esac; done
+[ "$$upgrade" ] || { printf 'HTTP/1.1 426 Upgrade Required\r\nConnection: close\r\n\r\n'; exit; }
+printf 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n'
+exec cat
+END
+exec nc -ll -p 8080 -e sh /tmp/echo`;
+export const echoService = {
+  image: SERVICE_IMAGE,
+  command: ['sh', '-c', ECHO_SERVER],
+  deploy: { endpoint_mode: 'dnsrr' },
+};
 
 /** Two replicas that answer with their version and the client's address, and finish their requests when they stop. */
 export const webService = (version: string, status = 200) => ({
@@ -104,14 +119,15 @@ export async function startRoutedCluster(name: string, subnet: number, workers =
     lab,
     receiver,
     request,
-    declare: (stack: object) =>
+    /** @param others the entries of other stacks */
+    declare: (stack: object, ...others: readonly object[]) =>
       cluster.commit({
         ...shape,
         spec: {
           health,
           alerts: { delay: '30s' },
           https: { image: CADDY, acme: lab.acme },
-          stacks: [{ name: 'shop', compose: ['shop.json'], ...stack }],
+          stacks: [{ name: 'shop', compose: ['shop.json'], ...stack }, ...others],
         },
       }),
     /** Declares the account and the proxy's image. The stacks stay as `skep deploy` wrote them. */
@@ -207,6 +223,21 @@ export async function startRoutedCluster(name: string, subnet: number, workers =
         console.log(`handshakes: ${JSON.stringify(counts)}; the longest gap was ${gap.to - gap.from} ms`);
         return gap;
       };
+    },
+    /** The IDs of the proxy's running tasks. */
+    proxyTasks: async () =>
+      (await cluster.swarm('service', 'ps', '--quiet', '--filter', 'desired-state=running', 'skep-edge'))
+        .split('\n')
+        .sort(),
+    /** For a test that has failed. */
+    async printProxy(): Promise<void> {
+      const tasks = await cluster.swarm('service', 'ps', '--no-trunc', 'skep-edge', 'skep-edge-config').catch(String);
+      const events = cluster.controller
+        .log()
+        .split('\n')
+        .filter((line) => /proxy re|certificate/.test(line));
+      const { routes, notices } = (await workspace.statusOf(name))?.status ?? {};
+      console.log([tasks, ...events, JSON.stringify({ routes, notices })].join('\n'));
     },
     /** The controller's log lines for an event. */
     events: (text: string) =>

@@ -122,6 +122,13 @@ export async function startBareServer(defer: Defer) {
       return text;
     },
     /** Requests a URL from outside the server. */
-    get: (url: string) => vmLab(['exec', ...curl, '--resolve', `${DOMAIN}:443:${addressOf('vm1')}`, url]),
+    get: (url: string, ...flags: string[]) =>
+      vmLab([
+        'exec',
+        ...curl,
+        ...flags,
+        ...[DOMAIN, `www.${DOMAIN}`].flatMap((host) => ['--resolve', `${host}:443:${addressOf('vm1')}`]),
+        url,
+      ]),
   };
 }

@@ -7,7 +7,7 @@ import { startAcmeLab } from '../real-cluster/acme-lab.ts';
 const [address, host = '', server = ''] = process.argv.slice(2);
 const lab = await startAcmeLab([server], address);
 try {
-  await Promise.all([lab.startPebble(90 * 24 * 3_600), lab.addRecord(host)]);
+  await Promise.all([lab.startPebble(90 * 24 * 3_600), lab.addRecord(host), lab.addRecord(`www.${host}`)]);
   process.stdout.write(`${JSON.stringify(lab)}\n`);
   await text(process.stdin);
 } finally {

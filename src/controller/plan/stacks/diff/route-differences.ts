@@ -1,8 +1,7 @@
-import { DEFAULT_PROXY_IMAGE } from '../../../../model/cluster-spec/routes-schema.ts';
 import type { ClusterSpec } from '../../../../model/cluster-spec/schema.ts';
 import type { Difference } from '../../../../model/plan.ts';
 import { isSimulated } from '../../../../model/provider-traits.ts';
-import { proxyImageChange, runningProxyImage } from '../../../../model/sites/proxy-image.ts';
+import { type ProxyEffect, proxyEffectOf } from '../../../../model/sites/proxy-effect.ts';
 import { PROXY_SERVICE, type Route, routeNameOf, routesOf, routeTargetOf } from '../../../../model/sites/route.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 
@@ -35,28 +34,15 @@ export function routeDifferences(
   if (before.length + after.length === 0) return [];
   if (!previous || before.length === 0) return proxy('+', 'the proxy, on ports 80 and 443 of every node');
   if (after.length === 0) return proxy('-', 'no route needs the proxy');
-  const settings = settingChanges(next, previous, services);
-  return settings.length + routes.length > 0 ? proxy('~', [...settings, PROXY_RESTART].join('; ')) : [];
+  const effect = proxyEffectOf(next, previous, { services });
+  return effect ? proxy('~', describeEffect(effect)) : [];
 }
 
-export const PROXY_RESTART = 'restarts on one node at a time';
-
-/** Describes the changes to the proxy's own settings, which are its image and `trustedProxies`. */
-function settingChanges(next: ClusterSpec, previous: ClusterSpec, services?: readonly ServiceView[] | null) {
-  const from = previous.spec.https;
-  const to = next.spec.https;
-  const haveTrustedProxiesChanged = String(from?.trustedProxies ?? []) !== String(to?.trustedProxies ?? []);
-  const isEdited = haveTrustedProxiesChanged || hostsOf(previous) !== hostsOf(next);
-  const runningImage = from?.image ?? runningProxyImage(services) ?? DEFAULT_PROXY_IMAGE;
-  const image = proxyImageChange(runningImage, to?.image, isEdited);
-  return [
-    ...(image ? [`image: ${runningImage} → ${image}`] : []),
-    ...(haveTrustedProxiesChanged ? ['trustedProxies'] : []),
-  ];
+function describeEffect({ restarts, causes, conditions, closesWebSockets }: ProxyEffect): string {
+  const reload = `reloads its configuration${closesWebSockets ? ', which closes WebSockets with this image' : ''}`;
+  const otherwise = conditions.length > 0 ? `, or restarts if ${conditions.join(', or if ')}` : '';
+  return [...causes, restarts ? 'restarts on one node at a time' : reload + otherwise].join('; ');
 }
-
-/** The hosts of the spec's routes as one sorted string, for comparison. */
-const hostsOf = (spec: ClusterSpec): string => String(routesOf(spec).map(routeNameOf).sort());
 
 /** Other proxies strip a path by default, so the example shows what the service gets. */
 function describeRoute(route: Route): string {
