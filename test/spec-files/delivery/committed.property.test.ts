@@ -104,8 +104,7 @@ async function apply(world: World, { kind, subjects, isPush }: Step, n: number):
 }
 
 /** Follows what `skep status` prints in a new clone of main, in the printed order. */
-async function followAdvice(world: World): Promise<void> {
-  const clone = world.controller.clone('shop');
+async function followAdvice(world: World, clone = world.controller.clone('shop')): Promise<void> {
   const output = await clone.differences();
   if (/\bcp /.test(output)) {
     takeOffer({ output });
@@ -114,6 +113,7 @@ async function followAdvice(world: World): Promise<void> {
   }
   if (output.includes('skep deploy demo --name shop --replace')) await clone.release('shop', true);
   const pushed = output.includes('skep push demo') ? await clone.push() : null;
+  if (output.includes('run skep status demo again')) return followAdvice(world, clone);
   // The entry of a repository without a remote may be one that this clone has not pulled.
   if (pushed?.isRefused && output.includes('prints a command that adds the entry')) {
     takeOffer(pushed);

@@ -221,6 +221,50 @@ describe('the advice for a checkout that differs', () => {
     expect(controller.versions()).toMatchObject({ engine: 1, metadata: 0, preview: 1, blog: 1 });
   });
 
+  it("undoes no setting or file of another repository together with its own repository's", async () => {
+    const { controller, shop } = await aShop();
+    const blog = controller.repository('blog', { blog: 1, mon: 1 });
+    await blog.release();
+    shop.write(MON_FILE, wikiWith(2));
+    shop.commit();
+    await shop.push();
+    const abandoned = controller.clone('blog');
+    abandoned.commit({ metadata: 2 });
+    await abandoned.release();
+    takeOffer({ output: await blog.differences() });
+    expect([blog.versions(), blog.read(MON_FILE)]).toEqual([{ metadata: 2, blog: 1, mon: 1 }, wikiWith(0)]);
+    blog.commit();
+    blog.git('revert', '--no-edit', 'HEAD');
+    await blog.release();
+    expect(controller.versions()).toMatchObject({ metadata: 0, engine: 1 });
+    expect(await blog.differences()).toMatch(
+      /^demo: Another .* engine .*compose.yaml .*, which removes engine\. .*cp /,
+    );
+  });
+
+  it('keeps the edits that were not committed', async () => {
+    const { controller, shop } = await aShop();
+    const abandoned = controller.clone('shop');
+    abandoned.commit({ engine: 2 });
+    await abandoned.release();
+    shop.edit({ staging: 1 });
+    await shop.release('staging');
+    shop.edit({ engine: 3 });
+    expect(await shop.differences()).toContain('Commit any edits first');
+    shop.commit();
+    await copyRevertAndPush(shop);
+    expect(controller.versions()).toMatchObject({ engine: 3, staging: 1 });
+  });
+
+  it("is no plain push while that would undo another repository's setting", async () => {
+    const { shop, blog } = await threeProjects();
+    shop.commit({ engine: 2 });
+    await shop.release();
+    blog.commit({ engine: 2 });
+    blog.commit({ engine: 1, blog: 2 });
+    expect(await blog.differences()).toMatch(/newer than the controller's stacks.blog .*First resolve engine,/);
+  });
+
   it('is a remote for the repository whose entry blocks a push', async () => {
     const { controller, shop } = await aShop();
     const blog = controller.repository('blog', { engine: 1, blog: 1 }, false);

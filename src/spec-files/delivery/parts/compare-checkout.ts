@@ -13,6 +13,7 @@ import type { TwoSpecs } from './judge-part.ts';
 import { withoutFilesOf } from './merge-files.ts';
 import { type Decision, mergeForPush, partsWith, type SpecMerge } from './merge-spec.ts';
 import { originsIn } from './origins.ts';
+import { ownershipOf, releaseHeadsIn } from './ownership.ts';
 import { partsOf, stackOf } from './spec-parts.ts';
 
 /** How a checkout's spec and files differ from the controller's, and what resolves each difference. It sends nothing. */
@@ -35,11 +36,16 @@ export interface CheckoutDifference extends Sent {
   readonly blocksPush: boolean;
   /** `skep push` would send the local version. */
   readonly isPushed: boolean;
+  /** The local spec lacks this part. */
+  readonly isAbsent?: boolean;
 }
 
 export interface CheckoutComparison {
   readonly differences: readonly CheckoutDifference[];
-  /** Copies the controller's version of everything with the remedy `take` or `takeOther`. Null if it cannot be saved. */
+  /**
+   * Copies the controller's version of everything with the remedy `take`, or else with `takeOther`. Never of both, because the revert
+   * of one's own copy must not undo another repository's changes. Null if it cannot be saved.
+   */
   readonly takeCommand: string | null;
   /** See `SpecMerge`. */
   readonly isIncomplete: boolean;
@@ -50,7 +56,9 @@ export async function compareCheckout(specs: TwoSpecs, paths: Paths, caller: Cal
   const parts = merge.decisions.flatMap((decision): CheckoutDifference | [] => {
     const { part, origin, outcome } = decision;
     const remedy = remedyOf(decision, specs);
-    return remedy ? { part, origin, remedy, blocksPush: outcome === 'refuse', isPushed: outcome === 'send' } : [];
+    if (!remedy) return [];
+    const isAbsent = !partsOf(specs.local).has(part);
+    return { part, origin, remedy, blocksPush: outcome === 'refuse', isPushed: outcome === 'send', isAbsent };
   });
   const [isInHead, isInUpstream] = [
     ancestryOf(paths.specs, caller),
@@ -62,7 +70,8 @@ export async function compareCheckout(specs: TwoSpecs, paths: Paths, caller: Cal
     const isBehind = !one.isPushed && commit !== null && (await isInUpstream(commit)) && !(await isInHead(commit));
     differences.push(isBehind ? { ...one, remedy: 'pull' } : one);
   }
-  const taken = differences.filter(({ remedy }) => remedy === 'take' || remedy === 'takeOther');
+  const next = differences.some(({ remedy }) => remedy === 'take') ? 'take' : 'takeOther';
+  const taken = differences.filter(({ remedy }) => remedy === next);
   return { differences, takeCommand: await saveTaken(taken, merge, paths), isIncomplete: merge.isIncomplete };
 }
 
@@ -97,11 +106,16 @@ async function compareFiles(merge: SpecMerge, paths: Paths, caller: Caller): Pro
   const set: FileSet = { sequence: 0, git: null, pushed };
   const unseen = await unseenPaths(local.document.name ?? '', set, { ...pushed.files, ...travelling }, paths, caller);
   const originOf = originsIn(pushed, remote);
-  return differing.map((file) => {
+  const releases = releaseHeadsIn(pushed.files, remote);
+  const { senderOf } = await ownershipOf(releases, ancestryOf(paths.specs, caller), paths.specs, caller);
+  const differences: CheckoutDifference[] = [];
+  for (const file of differing) {
+    const origin = originOf(file);
     const isPushed = file in travelling && !unseen.includes(file);
-    const remedy = isPushed ? 'push' : 'take';
-    return { part: specsPath(file), file, origin: originOf(file), remedy, blocksPush: unseen.includes(file), isPushed };
-  });
+    const remedy = isPushed ? 'push' : (await senderOf(file, origin)) === 'other' ? 'takeOther' : 'take';
+    differences.push({ part: specsPath(file), file, origin, remedy, blocksPush: unseen.includes(file), isPushed });
+  }
+  return differences;
 }
 
 async function saveTaken(taken: readonly CheckoutDifference[], merge: SpecMerge, paths: Paths): Promise<string | null> {

@@ -24,25 +24,32 @@ export function describeDifferences(
   const [push, pull] = [SKEP.push(cluster), ON_CONTROLLER_HOST.pullCommits()];
   // A conflict stops that release, and the entry stops the push.
   const release = of('replace').length > 0 ? ' then the release with --replace below,' : '';
-  const restore = `To deploy yours instead, commit that copy, run ${ON_CONTROLLER_HOST.revertCommits(['HEAD'])},${release} and then ${push}.`;
-  const copy = takeCommand
-    ? `${restore} To copy the controller's version: ${takeCommand}`
-    : `To get a command that copies the controller's version, run in a writable clone: ${SKEP.status(cluster)}`;
-  const blockers = differences.flatMap(({ part, blocksPush }) => (blocksPush ? part : []));
+  const revert = ON_CONTROLLER_HOST.revertCommits(['HEAD']);
+  function describeCopy(some: readonly CheckoutDifference[]): string {
+    if (!takeCommand)
+      return `To get a command that copies the controller's version, run in a writable clone: ${SKEP.status(cluster)}`;
+    const absent = some.flatMap(({ part, isAbsent }) => (isAbsent ? part : []));
+    const removal = absent.length > 0 ? `, which removes ${absent.join(', ')}` : '';
+    return `Commit any edits first, because the copy below overwrites them. To deploy yours instead, commit that copy, run ${revert},${release} and then ${push}${removal}. To copy the controller's version: ${takeCommand}`;
+  }
   const undone = of('takeOther').flatMap(({ part, isPushed }) => (isPushed ? part : []));
+  const blockers = [...differences.flatMap(({ part, blocksPush }) => (blocksPush ? part : [])), ...undone];
   const lines = [
     ...line('pull', (names) => `This clone is behind the controller's ${names}. Run: ${pull}`),
     ...line(
       'take',
-      (names) => `The controller has another version of ${names}. If this clone is behind, run ${pull}. ${copy}`,
+      (names, some) =>
+        `The controller has another version of ${names}. If this clone is behind, run ${pull}. ${describeCopy(some)}`,
     ),
-    ...line('takeOther', (names) => {
+    ...line('takeOther', (names, some) => {
       const effect = undone.length > 0 ? ` The next push from here would undo that for ${undone.join(', ')}.` : '';
-      return `Another repository has changed ${names}.${effect} ${copy}`;
+      const step =
+        of('take').length > 0 ? `After the step above, run ${SKEP.status(cluster)} again.` : describeCopy(some);
+      return `Another repository has changed ${names}.${effect} ${step}`;
     }),
     ...of('replace').map(
       (one) =>
-        `The controller has another version of ${nameOf(one)}. If this clone is behind, run ${pull}. To replace that entry and its release with this checkout's: ${SKEP.replaceRelease(cluster, stackOf(one.part) ?? '')}`,
+        `The controller has another version of ${nameOf(one)}. If this clone is behind, run ${pull}. To replace that entry and its release with this checkout's, run in that project's directory: ${SKEP.replaceRelease(cluster, stackOf(one.part) ?? '')}`,
     ),
     ...line('unlisted', (names, some) => {
       const stack = some.length === 1 ? stackOf(some[0]?.part ?? '') : null;
