@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { SKEP } from '../../../src/model/commands.ts';
 import { runAdvice } from '../../support/run-advice.ts';
 import { specOf } from '../support/compose-project.ts';
 import { aReleasedTeam, composeWith, DEVELOPMENT_ENV, PRODUCTION_ENV, type Team } from '../support/team.ts';
@@ -94,7 +95,7 @@ describe('skep push --remove-stack', () => {
     });
     await team.reconcile(3);
     expect([code, entriesOf(team), servicesOf(team)], output).toEqual([1, ['shop'], ['shop_web', 'staging_web']]);
-    await runAdvice(output, 'skep push demo --remove-stack staging', () => team.runner().removeStack('staging'));
+    await runAdvice(output, SKEP.pushWithoutStack('demo', 'staging'), () => team.runner().removeStack('staging'));
     expect(servicesOf(team)).toEqual(['shop_web']);
   });
 

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { changeDigestOf, removalSubjectOf } from '../../../src/controller/plan/confirmation.ts';
 import { routeFiles } from '../../../src/install/managers/routes.ts';
+import { SKEP } from '../../../src/model/commands.ts';
 import { specHashOf } from '../../../src/model/desired.ts';
 import { layerDigest } from '../../../src/model/installed/file-set.ts';
 import { PUSHED_PATHS } from '../../../src/model/installed/routes.ts';
@@ -107,6 +108,7 @@ describe('skep push --remove-stack, on the managers', () => {
     await expect.poll(() => clock.step(1_000).then(output)).toContain('removed stack mon');
     expect([(await removal)[0], managers.sessions.length]).toEqual([0, 1]);
     expect(await readFile(join(dir, 'clusters/prod.yaml'), 'utf8')).not.toContain('mon');
+    expect((await runAdvice(output(), SKEP.listVolumes('prod'), type))[0]).toBe(0);
   });
 
   it('is refused for a stack that skep did not deploy, with other options, and if the controller follows git', async () => {

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { SKEP } from '../../../src/model/commands.ts';
 import { runAdvice } from '../../support/run-advice.ts';
 import { aSharedController, type Checkout, MON_FILE, takeOffer, threeProjects, wikiWith } from './support/projects.ts';
 
@@ -193,9 +194,8 @@ describe('the advice for a checkout that differs', () => {
     laptop.commit({ engine: 2, shop: 2 });
     await laptop.push();
     const main = controller.clone('shop');
-    const replace = 'skep deploy demo --name shop --replace';
-    expect((await main.release()).output).toContain(replace);
-    await runAdvice(await main.differences(), replace, () => main.release('shop', true));
+    expect((await main.release()).output).toContain('skep deploy demo --name shop --replace');
+    await runAdvice(await main.differences(), SKEP.replaceRelease('demo', 'shop'), () => main.release('shop', true));
     expect(controller.versions()).toMatchObject({ engine: 2, shop: 1 });
     expect((await main.push()).isRefused).toBe(true);
     await copyRevertAndPush(main);

@@ -27,6 +27,7 @@ function problemOf(
   const situation = {
     swarm,
     now: START,
+    copies: [] as LiveSituation['copies'],
     infrastructure: anInfrastructure(machines),
     record: aRecord({ backups: { services } }),
   } as LiveSituation;
