@@ -92,7 +92,7 @@ module.exports = {
     never(
       'plan-is-pure',
       '^src/controller/(plan|status)/',
-      '^src/(?!base/(result|grouped-by|memoize)|model|controller/(plan|status)/)',
+      '^src/(?!base/(result|grouped-by|memoize|versions)|model|controller/(plan|status)/)',
       'plan is a function of its arguments',
     ),
     {

@@ -81,7 +81,7 @@ export interface ServiceData {
   ): AsyncResult;
 }
 
-export interface StopTimes {
+interface StopTimes {
   /** The service's `stop_grace_period`. Omitted if it has Docker's default. */
   readonly graceMs?: number;
   /** The service's last update, in ms since the epoch by the manager's clock. Omitted if unknown. */
