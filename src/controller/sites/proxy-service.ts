@@ -144,9 +144,7 @@ interface LoaderInputs {
  */
 export function loaderServiceOf({ image, files, engineVersions, isRetry }: LoaderInputs) {
   // Before Docker 25, the first check waits for a whole interval.
-  const hasStartInterval = engineVersions.every(
-    (version) => /^\d/.test(version) && compareVersions(version, '25.0.0') >= 0,
-  );
+  const hasStartInterval = engineVersions.every((version) => compareVersions(version, '25.0.0') >= 0);
   const timing = hasStartInterval
     ? { Interval: 30 * SECOND_NS, StartInterval: SECOND_NS / 2 }
     : { Interval: 5 * SECOND_NS };
