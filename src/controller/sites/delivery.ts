@@ -9,7 +9,7 @@ import { hasVolume, type ProxyApiService, type ProxyApiTask, type ProxyState } f
  */
 
 /** A loader may need this long to start, also after a reboot. */
-export const MAX_LAG_MS = 2 * 60_000;
+const MAX_LAG_MS = 2 * 60_000;
 
 export type ProxyMember = Pick<Member, 'hostname' | 'state' | 'availability' | 'engineVersion'> & {
   readonly id: string;

@@ -106,14 +106,17 @@ describe('a change of networks', () => {
   });
 
   it('leaves a site on a target that the proxy can reach, in every step', async () => {
-    const { addService, run, targets, attached } = await aServingSwarm();
+    const { addService, pass, world, call, targets, attached } = await aServingSwarm();
     addService('shop_app', 'front');
     const steps = new Set<string>();
     for (let count = 0; count < 6; count += 1) {
-      await run(STEP, STEP, { routes: [{ ...SHOP, service: 'shop_app' }] });
+      await pass({ routes: [{ ...SHOP, service: 'shop_app' }] });
+      world.now += STEP;
+      // The fake starts its loaders when the services are listed.
+      await call({ method: 'GET', path: '/services' });
       steps.add(`${targets()} from ${attached()}`);
     }
-    expect([...steps].filter((step) => !step.endsWith('front,net'))).toEqual(['shop_app:80 from front']);
+    expect([...steps]).toEqual(['shop_web:80 from front,net', 'shop_app:80 from front,net', 'shop_app:80 from front']);
   });
 });
 
