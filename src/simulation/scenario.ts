@@ -153,6 +153,14 @@ export type ScenarioEvent = { readonly cluster: number } & (
   | { readonly kind: 'scale-service'; readonly roll: number; readonly replicas: number }
   /** `skep move`: moves a stateful service to another node. */
   | { readonly kind: 'move-service'; readonly roll: number }
+  /**
+   * Waits for a moment in a rollout's move of a database, and then:
+   * - `exit`: the database exits once, as soon as the new node accepts tasks.
+   * - `lose-source`: the source is destroyed after the final copy.
+   * - `restore`, `return`: the destination is destroyed `ms` after the move. An operator restores the last backup, or
+   *   returns to the files on the source, and then runs `skep retry --rollout`.
+   */
+  | { readonly kind: 'during-move'; readonly how: 'exit' | 'lose-source' | 'restore' | 'return'; readonly ms: number }
   /** `skep restore`: restores a stateful service from its last backup. */
   | { readonly kind: 'restore-service'; readonly roll: number }
   /** `skep restore NAME`: every service that awaits a restore gets its data, or starts without it. */

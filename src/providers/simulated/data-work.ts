@@ -96,7 +96,14 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
     case 'copy':
       world.copies = [
         ...snapshots,
-        { id, service, at: begunAt, bytes: DEFAULT_BACKUP_BYTES, ...contentsOf(act.sources) },
+        {
+          id,
+          service,
+          at: begunAt,
+          bytes: DEFAULT_BACKUP_BYTES,
+          isFinal: act.round === 'last',
+          ...contentsOf(act.sources),
+        },
       ];
       return { problem: null, copied: { id, bytes: DEFAULT_BACKUP_BYTES } };
     case 'backup': {

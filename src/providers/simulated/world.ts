@@ -135,6 +135,8 @@ export interface WorldSnapshot {
   readonly way?: BackupMethodName;
   readonly marks?: readonly string[];
   readonly volumes: readonly string[];
+  /** It is the copy that a move takes while its services are stopped. */
+  readonly isFinal?: boolean;
   /** By volume. Undefined if the world has not seen the snapshot being taken. */
   readonly writes?: Readonly<Record<string, Writes>>;
 }

@@ -8,9 +8,10 @@ import { S5, S7 } from './budgets.ts';
 import { S13, S16, S24, S26, S27 } from './data.ts';
 import { S22 } from './healthy-swarm.ts';
 import { S18, S19, S20, S25 } from './hosts.ts';
+import { S43 } from './last-copy.ts';
 import { S37 } from './launches.ts';
 import { L1, L2, L3 } from './liveness.ts';
-import { S41, S42 } from './moved-data.ts';
+import { S41, S42, S44 } from './moved-data.ts';
 import { S29 } from './moves.ts';
 import { L6, S30, S31 } from './networks.ts';
 import { S6 } from './observations.ts';
@@ -68,6 +69,8 @@ export const INVARIANTS = {
   S40,
   S41,
   S42,
+  S43,
+  S44,
   S38,
   L1,
   L2,

@@ -50,6 +50,24 @@ export const MAX_OBSERVATION_AGE_MS = 15_000;
  * disk's true contents, not what skep observed.
  */
 export const S16: Invariant = (trace) => {
+  const wasObserved = observedBefore(trace);
+  return removals(trace, (snapshot, id, change) => {
+    if (isBeingRecovered(change)) return null;
+    const localData = change.before?.machines.find((machine) => machine.id === id)?.things ?? [];
+    const lost = localData.find(
+      (resource) =>
+        isProtected(resource, id, snapshot) &&
+        !isRestoredElsewhere(resource.name, id, change) &&
+        !isUnusedCopy(resource) &&
+        !hasCompleteCopy(resource, change.before?.machines) &&
+        wasObserved(resource, id, change),
+    );
+    return lost ? `S16 ${lost.kind} ${lost.name} is lost with ${id}` : null;
+  });
+};
+
+/** Returns a check of whether skep could have seen a resource before a change, because its engine had responded. */
+export function observedBefore(trace: Trace) {
   const reconciles = reconcileEntriesOf(trace);
   /** When the machine's engine last responded, in ms since the epoch. */
   const lastResponseAt = (id: string, { cluster, at, reconcile }: TracedChange): number => {
@@ -61,20 +79,9 @@ export const S16: Invariant = (trace) => {
         : reconciles.findLast((entry) => entry.cluster === cluster && entry.at <= at && engineResponded(entry));
     return last?.observed.now ?? 0;
   };
-  return removals(trace, (snapshot, id, change) => {
-    if (isBeingRecovered(change)) return null;
-    const localData = change.before?.machines.find((machine) => machine.id === id)?.things ?? [];
-    const lost = localData.find(
-      (resource) =>
-        isProtected(resource, id, snapshot) &&
-        !isRestoredElsewhere(resource.name, id, change) &&
-        !isUnusedCopy(resource) &&
-        !hasCompleteCopy(resource, change.before?.machines) &&
-        resource.at < lastResponseAt(id, change) - MAX_OBSERVATION_AGE_MS,
-    );
-    return lost ? `S16 ${lost.kind} ${lost.name} is lost with ${id}` : null;
-  });
-};
+  return ({ at }: WorldLocalResource, id: string, change: TracedChange): boolean =>
+    at < lastResponseAt(id, change) - MAX_OBSERVATION_AGE_MS;
+}
 
 /** What a canceled move leaves on its destination: no task has written to it. */
 const isUnusedCopy = ({ hasUntil, wroteAt }: WorldLocalResource): boolean => hasUntil === 0 && wroteAt === undefined;
@@ -88,7 +95,11 @@ const hasCompleteCopy = (
     things.some((other) => other.kind === kind && other.name === name && (other.hasUntil ?? 0) >= wroteAt),
   );
 
-function isProtected({ kind, name, replaced }: WorldLocalResource, id: string, snapshot: ClusterSnapshot): boolean {
+export function isProtected(
+  { kind, name, replaced }: WorldLocalResource,
+  id: string,
+  snapshot: ClusterSnapshot,
+): boolean {
   // Whether the files that a move has set aside may go depends on the other copies.
   if (replaced && kind === 'free') return false;
   if (isDiscarded(memberOf(snapshot, id)?.labels) || poolOf(snapshot, id)?.localData === 'Discard') return false;

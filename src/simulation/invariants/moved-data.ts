@@ -1,13 +1,15 @@
 import { durationMs } from '../../model/cluster-spec/duration.ts';
 import type { Move } from '../../model/data/move.ts';
+import { isMoveMark } from '../../model/data/replaced-data.ts';
 import { expand } from '../../model/desired.ts';
 import { windowAt } from '../../model/policy/maintenance.ts';
 import { pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { retriedAt } from '../../model/retry.ts';
 import { isDiscarded } from '../../model/swarm/local-data-item.ts';
+import { sourceOn, writesIn } from '../../providers/simulated/disk-contents.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
-import type { World } from '../../providers/simulated/world.ts';
+import type { World, WorldSnapshot } from '../../providers/simulated/world.ts';
 import { type ClusterSnapshot, observedSnapshotOf } from '../snapshot.ts';
 import {
   changesOf,
@@ -19,6 +21,7 @@ import {
   type TracedChange,
 } from '../trace.ts';
 import { MAX_OBSERVATION_AGE_MS } from './data.ts';
+import { lostWritesOf } from './last-copy.ts';
 import { memberOf, poolOf, removals } from './tasks.ts';
 
 /** These oracles read the tasks and the repository of the world, and never what skep has recorded as verified. */
@@ -48,7 +51,7 @@ function switchesIn(changes: readonly TracedChange[]): readonly Switch[] {
 
 /** What the moved service had not proved by the time of `later`. Null if nothing, or if its data no longer matters. */
 function missingProofOf(
-  { change, service: name }: Switch,
+  { change, service: name, from }: Switch,
   later: TracedChange,
   changes: readonly TracedChange[],
 ): string | null {
@@ -59,6 +62,16 @@ function missingProofOf(
   const worlds = changes.flatMap(
     ({ cluster, at, before }) => (cluster === later.cluster && at >= change.at && at <= later.at && before) || [],
   );
+  const hasFiles = (world: World | null): boolean =>
+    world?.machines
+      .find(({ id }) => id === from)
+      ?.things?.some(
+        ({ at, replaced }) =>
+          at >= since && replaced && isMoveMark(replaced.mark) && service.localData.includes(replaced.source),
+      ) === true;
+  // An operator has deleted the files on the source, or returned to them.
+  const setAsideIn = worlds.findIndex(hasFiles);
+  if (setAsideIn >= 0 && !worlds.slice(setAsideIn).every(hasFiles)) return null;
   const periodMs = durationMs(record.spec.spec.health.unhealthyAfter) - MAX_OBSERVATION_AGE_MS;
   const hasRun = worlds.some(({ at, swarms }) =>
     swarms.some(({ tasks }) =>
@@ -73,8 +86,14 @@ function missingProofOf(
     ),
   );
   if (!hasRun) return `${name} has kept running after its move`;
+  const source = change.before?.machines.find(({ id }) => id === from);
+  const hasMovedWrites = ({ writes = {} }: WorldSnapshot): boolean =>
+    Object.entries(writes).every(
+      ([volume, copied]) =>
+        !change.before || !source || !lostWritesOf(writesIn(change.before, source, sourceOn(source, volume)), [copied]),
+    );
   const isBackedUp = worlds.some(({ copies = [] }) =>
-    copies.some((copy) => copy.service === name && copy.way && copy.at > since),
+    copies.some((copy) => copy.service === name && copy.way && copy.at > since && hasMovedWrites(copy)),
   );
   return isBackedUp || !record.backups?.services[name] ? null : `${name} has been backed up after its move`;
 }
@@ -152,5 +171,25 @@ export const S42: Invariant = (trace) => {
       reasonNotToStop(move, reconcile, record) ??
       (isRepeated ? 'for the second time' : unproved && `before ${unproved}`);
     return why ? [{ invariant: 'S42', at, why: `${cluster}: ${move.service} is moved ${why}` }] : [];
+  });
+};
+
+const HOUR_MS = 3_600_000;
+
+/** S44: every attempt to observe the work of a rollout's move has failed for an hour, and no hold reports that. */
+export const S44: Invariant = (trace) => {
+  const failingSince = new Map<string, number>();
+  return reconcileEntriesOf(trace).flatMap(({ cluster, at, observed: { record, data }, plan }) => {
+    if (!record.ok || !data) return [];
+    const move = record.value?.backups?.move;
+    if (!move?.rollout || move.phase === 'over' || data.helper.ok || plan.holds.length > 0) {
+      failingSince.delete(cluster);
+      return [];
+    }
+    const since = failingSince.get(cluster) ?? at;
+    const isBroken = at - since >= HOUR_MS;
+    failingSince.set(cluster, isBroken ? at : since);
+    const why = `${cluster}: the move of ${move.service} has been unobservable for an hour, without a hold`;
+    return isBroken ? { invariant: 'S44', at, why } : [];
   });
 };

@@ -422,6 +422,18 @@ export const GUARDS: readonly Guard[] = [
     'S41: stays until the service has been backed up',
   ),
   guard(
+    'S43',
+    'only delivered data verifies a move',
+    `${PLAN}moves/verification.test.ts`,
+    'S43: follows a restore on the destination',
+  ),
+  guard(
+    'S44',
+    'unobservable work has a limit',
+    `${PLAN}data-moves/data-moves.test.ts`,
+    'S44: is canceled once its work',
+  ),
+  guard(
     'S41',
     'the current copy must be on a live machine',
     `${PLAN}moves/verification.test.ts`,

@@ -209,6 +209,15 @@ describe("a rollout's move", () => {
     }),
   );
 
+  it('S44: is canceled once its work has been unobservable for ten minutes', () => {
+    const helper = { ok: false, problem: { kind: 'unreachable', what: W2, detail: 'no login' } } as const;
+    const data = { ...COPIED, helper };
+    const { next } = decide(copying(aRollout(2)), { data });
+    const phaseAfter = (minutes: number) =>
+      decide(next, { data, now: START + minutes * 60_000 }).record.backups?.move?.phase;
+    expect([phaseAfter(9), phaseAfter(10)]).toEqual(['bring', 'tidy']);
+  });
+
   it('stops the service only while all members are known', () => {
     const worlds = [aRollout(2), withMember(aRollout(2), W2, { state: 'unknown' })];
     expect(worlds.map((world) => afterRound(world).backups?.move?.phase)).toEqual(['stop', 'bring']);

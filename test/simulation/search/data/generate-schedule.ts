@@ -7,6 +7,7 @@ import { composeName } from '../../../../src/simulation/stacks/compose.ts';
 import { STANDS_MS } from '../draw-arc.ts';
 import type { Written } from '../draw-spec.ts';
 import { edit, withSpec } from '../drawn-documents.ts';
+import { untunedRollout } from './untuned-rollout.ts';
 
 /** Draws schedules of services with data, which are backed up and moved. */
 
@@ -21,6 +22,7 @@ const EACH_MINUTE = ['0 2 * * *', '3-12 12 * * *', '3-12 12 * * *'] as const;
 
 export function generateDataScenario(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
+  if (seed % 10 === 1) return untunedRollout(seed, dice);
   const { chance, pick, between } = dice;
   const shares = seed % 4 === 0;
   const compose = ['web', 'api'].map((name) =>

@@ -5,6 +5,7 @@ import { performAtConsole } from '../aws/console.ts';
 import { createAccount } from '../cloud/account.ts';
 import { cloudProviderOver, textsInMemory } from '../cloud/provider.ts';
 import { judgeAccount } from '../cloud/violations.ts';
+import { performDuringMove } from '../data/during-move.ts';
 import { providerWithProtection } from '../data/protected-machines.ts';
 import { createAuthor } from '../edits/author.ts';
 import type { Operator } from '../operator/operator.ts';
@@ -25,6 +26,7 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
   const { scenario, sim, documents, actions } = stage;
   const account = scenario.isRented ? createAccount(sim) : null;
   const aws = createAwsAccount(sim);
+  const violations: Violation[] = [];
   let operator: Operator | null = null;
   let author: ReturnType<typeof createAuthor> | null = null;
   let createReleaser: typeof createReleaseOperator | undefined;
@@ -94,6 +96,8 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
         case 'restart-engines':
         case 'ship-images':
           return (await releaser?.perform(act)) ?? { what: 'the story has no releases' };
+        case 'during-move':
+          return performDuringMove(stage, name, act, violations);
         case 'network':
           return performOnNetworks(sim, name, act);
         case 'cloud':
@@ -116,6 +120,7 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
       await releaser?.end();
     },
     judge: (trace) => [
+      ...violations,
       ...aws.violations,
       ...(account ? judgeAccount(account, trace) : []),
       ...(author?.judge() ?? []),
