@@ -75,7 +75,13 @@ function planTurn(situation: LiveSituation, input: DataTurnInput): DataMovesPlan
   const { node: waiting } =
     automatic.find(({ node }) => verifications.some(({ from }) => from === hostnameOf(node))) ?? automatic[0] ?? {};
   const report = waiting && verificationReport(verifications, waiting, `replace ${waiting.machine.id}`, situation);
-  if (report) return { ...unchanged, ...('reason' in report ? { holds: [report] } : { waits: [report] }) };
+  if (report && !('reason' in report)) return { ...unchanged, waits: [report] };
+  if (report) {
+    // Only an operator ends the verification of a move whose data was replaced, so a new node would stay empty until then.
+    const begun = verifications.some(({ files }) => files.isDiverged) ? begunSourceOf(sources, rollout) : undefined;
+    const empty = begun && (leavingDestinationOf(begun) ?? emptyDestinationOf(begun, situation));
+    return { ...unchanged, holds: [report], ...(empty && { unneeded: empty }) };
+  }
   return planSources(sources, { ...input, rollout }, situation);
 }
 
@@ -112,26 +118,31 @@ function destinationOf(source: Node, snapshot: PoolSnapshot, situation: LiveSitu
   );
 }
 
+const begunSourceOf = (sources: readonly Source[], { surgeFor }: Rollout): Source | undefined =>
+  sources.find(({ node, snapshot }) => node.machine.id === surgeFor && snapshot.poolNodes.length > snapshot.pool.count);
+
+const leavingDestinationOf = ({ snapshot }: Source): Node | undefined =>
+  snapshot.poolNodes.find((node) => isLeaving(node) && !snapshot.outdated.has(node));
+
+/** The destination, if it can be removed. That of a demoted manager has taken its place in Raft. */
+const emptyDestinationOf = ({ node, destination }: Source, situation: LiveSituation): Node | undefined =>
+  node.stage !== 'demoted' && destination && !hasGuardedData(destination, situation) ? destination : undefined;
+
 type Turn = DataTurnInput & { readonly rollout: Rollout };
 
 /** Lets the first source that is not blocked proceed, once the empty destination of a blocked one has been removed. */
 function planSources(sources: readonly Source[], turn: Turn, situation: LiveSituation): DataMovesPlan {
   const { surgeFor, ...rollout } = turn.rollout;
-  const begun = sources.find(
-    ({ node, snapshot }) => node.machine.id === surgeFor && snapshot.poolNodes.length > snapshot.pool.count,
-  );
+  const begun = begunSourceOf(sources, turn.rollout);
   const decided: (Source & Decision)[] = [];
   for (const source of sources) {
     const isNext = begun ? source === begun : decided.every(({ isBlocked }) => isBlocked);
     decided.push({ ...source, ...decide(source, isNext, turn, situation) });
   }
   const current = begun ? decided[0] : decided.find(({ isBlocked }) => !isBlocked);
-  const { surgePool, order, destination, isBlocked, failure } = current ?? {};
-  // The destination of a demoted manager has taken its place in Raft.
-  const isDispensable = isBlocked && current?.node.stage !== 'demoted';
-  const empty = isDispensable && destination && !hasGuardedData(destination, situation) ? destination : undefined;
-  const unneeded =
-    begun?.snapshot.poolNodes.find((node) => isLeaving(node) && !begun.snapshot.outdated.has(node)) ?? empty;
+  const { surgePool, order, isBlocked, failure } = current ?? {};
+  const empty = current && isBlocked ? emptyDestinationOf(current, situation) : undefined;
+  const unneeded = (begun && leavingDestinationOf(begun)) ?? empty;
   const attempt =
     current && empty && failure !== undefined
       ? {
