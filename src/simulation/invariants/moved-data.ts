@@ -70,8 +70,9 @@ function missingProofOf(
           at >= since && replaced && isMoveMark(replaced.mark) && service.localData.includes(replaced.source),
       ) === true;
   // An operator has deleted the files on the source, or returned to them.
-  const setAsideIn = worlds.findIndex(hasFiles);
-  if (setAsideIn >= 0 && !worlds.slice(setAsideIn).every(hasFiles)) return null;
+  const withSource = worlds.filter(({ machines }) => machines.some(({ id }) => id === from));
+  const setAsideIn = withSource.findIndex(hasFiles);
+  if (setAsideIn >= 0 && !withSource.slice(setAsideIn).every(hasFiles)) return null;
   const periodMs = durationMs(record.spec.spec.health.unhealthyAfter) - MAX_OBSERVATION_AGE_MS;
   const hasRun = worlds.some(({ at, swarms }) =>
     swarms.some(({ tasks }) =>
