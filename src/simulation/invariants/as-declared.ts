@@ -1,8 +1,10 @@
 import { desiredFrom } from '../../compose/stack-file.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { composeKeyOf } from '../../model/compose-key.ts';
+import { type Desired, expand } from '../../model/desired.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
+import { windowAt } from '../../model/policy/maintenance.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import type { Condition } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -34,11 +36,12 @@ function afterEachReconciliation({ entries }: Trace): readonly Violation[] {
       return [];
     // A stale or false response is an injected fault that no controller can detect.
     if (previous.readFaults.length > 0 || previous.declared.kind !== 'document' || !reportsHealthy(status)) return [];
-    const { spec } = previous.declared.desired;
+    const { desired } = previous.declared;
     const { before, after } = previous.worlds;
     // The world may change while it is observed, so a difference counts only if it existed throughout.
-    const persistent = differencesOf(after, spec).filter((difference) =>
-      differencesOf(before, spec).includes(difference),
+    const mayShrinkLater = waitsForWindow(desired, previous.at, status.text.includes('"OutsideWindow"'));
+    const persistent = differencesOf(after, desired.spec, mayShrinkLater).filter((difference) =>
+      differencesOf(before, desired.spec, mayShrinkLater).includes(difference),
     );
     return report(previous.at, previous.cluster, persistent);
   });
@@ -52,8 +55,18 @@ const atEnd = ({ end }: Trace): readonly Violation[] =>
   (end?.worlds ?? []).flatMap((world) => {
     const file = end?.statuses.get(world.cluster);
     if (!end || !file || !world.record || !isHealthy(file.status.conditions)) return [];
-    return report(end.at, world.cluster, differencesOf(world, world.record.spec));
+    const { spec, source, sizes } = world.record;
+    const isReported = file.status.holds.some(({ reason }) => reason === 'OutsideWindow');
+    const mayShrinkLater = waitsForWindow(expand(spec, source, sizes), end.at, isReported);
+    return report(end.at, world.cluster, differencesOf(world, spec, mayShrinkLater));
   });
+
+/** A removal that waits for a future window is no failure, provided that the status says so. */
+function waitsForWindow({ maintenance }: Desired, at: number, isReported: boolean): boolean {
+  if (!isReported) return false;
+  const { open, changesAt } = windowAt(maintenance, at);
+  return !open && changesAt !== null;
+}
 
 const isHealthy = (conditions: readonly Condition[]): boolean =>
   conditions.some((condition) => condition.type === 'Healthy' && condition.status === 'True');
@@ -65,14 +78,14 @@ const report = (at: number, cluster: string, differences: readonly string[]): re
     why: `${cluster} is reported as healthy, but ${difference}`,
   }));
 
-function differencesOf(world: World | null, { spec }: ClusterSpec): readonly string[] {
+function differencesOf(world: World | null, { spec }: ClusterSpec, mayShrinkLater: boolean): readonly string[] {
   const swarm = world?.swarms.find(({ id }) => id === world.record?.swarmId);
   if (!world || !swarm) return ['it has no swarm'];
   return [
     ...[{ name: MANAGERS, count: spec.managers.count }, ...spec.workers].flatMap(({ name, count }) => {
       const { min, max } = typeof count === 'number' ? { min: count, max: count } : count;
       const ready = readyNodes(world, swarm, name);
-      return ready < min || ready > max ? `pool ${name} has ${ready} ready nodes` : [];
+      return ready < min || (ready > max && !mayShrinkLater) ? `pool ${name} has ${ready} ready nodes` : [];
     }),
     ...(spec.stacks ?? []).flatMap(({ name, compose }) => stackDifferences(swarm, name, compose)),
     ...swarm.services.flatMap((service) => missingTasks(swarm, service)),
