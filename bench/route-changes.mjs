@@ -1,3 +1,4 @@
+// @ts-check
 // route-changes: what the clients of one site see while another site's route changes, a route's throughput, and the idle cost on
 // a node, beside another version of skep. Each version has its own node. The certificates are self-signed, so nothing contacts an authority.
 //

@@ -112,16 +112,14 @@ describe('without a controller, a node serves a route that its proxy does not bo
     await site.cluster.controller.stop();
   }, 400_000);
 
-  it.each([['skep-edge'], ['skep-edge-config'], ['skep-edge', 'skep-edge-config']])(
-    'after %s %s is killed',
-    async (...services) => {
-      const containers = await Promise.all(
-        services.map((service) => eventually('it runs', 60_000, () => containerOf(service))),
-      );
-      await onWorker('kill', ...containers);
-      await untilCurrent();
-    },
-  );
+  it.each(['skep-edge', 'skep-edge-config', 'skep-edge and skep-edge-config'])('after %s is killed', async (names) => {
+    const services = names.split(' and ');
+    const containers = await Promise.all(
+      services.map((service) => eventually('it runs', 60_000, async () => (await containerOf(service)) || null)),
+    );
+    await onWorker('kill', ...containers);
+    await untilCurrent();
+  });
 
   it('after a reboot', async () => {
     await site.cluster.engine.docker('restart', worker);
