@@ -292,10 +292,16 @@ export function planManagerChanges(
     return stateSizeHold ? { ...dead, holds: [...dead.holds, stateSizeHold] } : { ...dead, steps: promotions };
   }
   const [pool] = desired.pools;
+  // A manager whose entry was deleted from the spec is healthy, so it can wait for another one.
+  const undeclared = due.filter(
+    ({ machine, member }) => machine.leaving?.cause === 'undeclared' && member?.role === 'manager',
+  );
+  const leavingNow = withoutStopAtTwo(situation, undeclared);
+  const dueNow = due.filter((node) => !undeclared.includes(node) || leavingNow.includes(node));
   // These corrections are immediate. Demotions caused by the spec may have to wait.
   const demotion = planDemotion(
     situation.record.cluster,
-    retiringHold === null ? [...due, ...withoutStopAtTwo(situation, retiring)] : due,
+    retiringHold === null ? [...dueNow, ...withoutStopAtTwo(situation, retiring)] : dueNow,
     pool,
     swarm,
   );

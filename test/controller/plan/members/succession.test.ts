@@ -182,6 +182,17 @@ describe('a handover', () => {
     expect(commands.map(({ command }) => command)).toEqual(names.map((name) => SKEP.move('demo', name, 's2')));
   });
 
+  it('does not stop at two of three managers while one that leaves has data', () => {
+    const { plan } = afterEdit({
+      ...{ servers: ['m1', 'm2', 'm3'], managers: ['m1'] },
+      machines: { m2: { localData: [{ kind: 'volume', name: 'db' }] } },
+      swarm: { services: [aService('shop_db', { localData: ['db'] })], tasks: [aTask('shop_db', 'node-m2')] },
+    });
+    const held = plan(ready('m1', 'm2', 'm3'));
+    expect(roleChanges(held)).toEqual([]);
+    expect(held.holds.map(({ nextSteps }) => nextSteps[0]?.command)).toEqual([SKEP.move('demo', 'shop_db', 'm1')]);
+  });
+
   it('starts no reboot', () => {
     const reboot = { id: 'r', kind: 'reboot', machines: ['w1'], by: 'ada', at: START - 1, reason: null, until: null };
     const { plan } = afterEdit({
