@@ -222,7 +222,7 @@ export function describeAbsence(
       ...failures.map((failure) => withName(failure, cluster)),
     ].join('\n  ');
   if (copies.length === 0 && failures.length === 0)
-    return `The spec of ${cluster} sets spec.controller.runsOn: Managers, but skep is not installed on any server that it lists.\n${restoreEntryAdvice(cluster)}\nOtherwise, install skep: ${SKEP.install(cluster)}`;
+    return `The spec of ${cluster} sets spec.controller.runsOn: Managers, but skep is not installed on any server that it lists.\nIf a colleague has moved the cluster to another server, pull the spec.\n${restoreEntryAdvice(cluster)}\nOtherwise, install skep: ${SKEP.install(cluster)}`;
   const stopped = copies.map(({ machine, report }) =>
     report
       ? `${machine}: ${report.problem ?? `skep has the role ${report.role}`}`

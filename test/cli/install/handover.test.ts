@@ -97,6 +97,14 @@ describe('a push that keeps none of the managers', () => {
     expect([await run('push'), sent()]).toEqual([0, AFTER]);
   });
 
+  it('advises a clone that lists only the retired server to pull the spec', async () => {
+    const { run, declare, managers, output } = await exchangeHarness();
+    managers.bare = ['s1'];
+    await declare(specWith({ s1: 'managers' }));
+    expect(await run('push')).toBe(1);
+    expect(output()).toMatch(/pull the spec.*skep install/s);
+  });
+
   it.each([[[]], [['--force']]])('is refused by 0.12, with %j', async (flags) => {
     const { run, edit, managers, sent, output } = await exchangeHarness();
     managers.version = '0.12.0';
