@@ -16,14 +16,23 @@ export async function assertPortsFree(plan: DeployPlan, caller: Caller): Promise
   const startsProxy = routesOf(current).length === 0 && routesOf(spec).length > 0;
   const planned: ObservedStack = { name: stack.name, desired: ok(rendered.desired), inProgress: null, last: null };
   if (own.length === 0 && !startsProxy && withoutRouteConflicts(spec, [planned])[0] === planned) return;
+  const published = (observedServices(status) ?? [])
+    .filter(({ labels }) => labels[STACK_LABEL] === stack.name)
+    .flatMap(({ name, ports = [], hostPorts }) => portsOf(name, ports, hostPorts));
+  // If the stack has a port, a conflict is that of the other stack, which merely declares it.
+  const added = own.filter(
+    ({ port, isHostMode }) => !published.some((live) => live.port === port && live.isHostMode === isHostMode),
+  );
   const stacks = (spec.spec.stacks ?? []).filter(({ name }) => name !== stack.name);
   const ref = {
     cluster: spec.metadata.name as ClusterName,
     spec: { ...current, spec: { ...current.spec, stacks } },
     path: located.file.path,
   };
+  // Rendering runs the docker client for each stack, and a routine release needs none of them.
+  const declared = added.length > 0 || startsProxy ? await readDeclaredStacks(ref, {}, paths.specs, caller) : [];
   // A stack that cannot be rendered here, as without its secrets, is judged by its running services.
-  const others = (await readDeclaredStacks(ref, {}, paths.specs, caller)).filter(({ desired }) => desired?.ok);
+  const others = declared.filter(({ desired }) => desired?.ok);
   const isReplaced = (name: string | undefined): boolean =>
     name === stack.name || others.some((other) => other.name === name);
   const taken = [
@@ -35,12 +44,7 @@ export async function assertPortsFree(plan: DeployPlan, caller: Caller): Promise
       .flatMap(({ name, ports = [], hostPorts }) => portsOf(name, ports, hostPorts)),
   ];
   const routeConflicts = withoutRouteConflicts(spec, [planned, ...(startsProxy ? others : [])]);
-  const published = (observedServices(status) ?? [])
-    .filter(({ labels }) => labels[STACK_LABEL] === stack.name)
-    .flatMap(({ name, ports = [], hostPorts }) => portsOf(name, ports, hostPorts));
-  const conflicts = own.flatMap(({ service, port, isHostMode }) => {
-    // The stack has this port, so the conflict is that of the other stack, which merely declares it.
-    if (published.some((live) => live.port === port && live.isHostMode === isHostMode)) return [];
+  const conflicts = added.flatMap(({ service, port, isHostMode }) => {
     // Services in host mode can share a port, on different nodes.
     const other = taken.find((candidate) => candidate.port === port && !(candidate.isHostMode && isHostMode));
     return other
