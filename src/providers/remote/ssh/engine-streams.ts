@@ -4,11 +4,27 @@ import type { Clock } from '../../../base/clock.ts';
 import { withTimeout } from '../../../base/limit.ts';
 import type { Spawn } from './engine-by-ssh.ts';
 import { dialCommand, engineBySsh } from './engine-by-ssh.ts';
+import { openPingedStream } from './pinged-stream.ts';
 import { runSsh } from './run-ssh.ts';
 import { DOCKER_SOCKET, multiplexArgs } from './ssh-args.ts';
 
 /** Timeout for ssh to create the socket, and for the engine's first response. */
 const CONNECT_TIMEOUT_MS = 5_000;
+/**
+ * As many as `skep exec` opens: one to log in early, one to find the task, two for the docker client, and one to verify the exit
+ * code. Forwarded streams do not count towards sshd's MaxSessions.
+ */
+const STREAMS_AHEAD = 5;
+
+export interface EngineStreams {
+  /** Opens a stream to the host's engine. Rejects with a user-facing message. */
+  connect(): Promise<Duplex>;
+  /**
+   * Opens the streams that the next calls of `connect` return, which saves each of them two round trips: see `openPingedStream`.
+   * Without forwarding, it opens only one. Has no effect after the first `connect`. Unused streams close with the master connection.
+   */
+  connectAhead(): void;
+}
 
 export interface EngineStreamsOptions {
   /** Whether the user can access the remote Docker socket. */
@@ -28,7 +44,7 @@ export interface EngineStreamsOptions {
  * Opens streams to a host's engine over the master connection, by forwarding Docker's socket. If the server forbids
  * forwarding, falls back to `docker system dial-stdio`, as the Docker CLI does.
  */
-export function createEngineStreams(options: EngineStreamsOptions): () => Promise<Duplex> {
+export function createEngineStreams(options: EngineStreamsOptions): EngineStreams {
   const { canAccessSocket, socket, control, isListening, clock, signal, run } = options;
 
   async function forward(): Promise<void> {
@@ -49,28 +65,39 @@ export function createEngineStreams(options: EngineStreamsOptions): () => Promis
   }
 
   /** Whether the server allows forwarding only shows when the socket is used. */
-  async function chooseTransport(): Promise<() => Promise<Duplex>> {
+  async function chooseTransport(streamsAhead: number): Promise<() => Promise<Duplex>> {
     if (!canAccessSocket) return dial;
     await forward();
-    if (await engineResponds(socket, clock, signal)) return () => connectToSocket(socket);
+    const ahead = Array.from({ length: streamsAhead }, () => openPingedStream(socket));
+    if (await engineResponds(socket, clock, signal))
+      return async () => {
+        const next = ahead.shift();
+        // After a timeout, `take` discards the stream.
+        if (next) await withTimeout(clock, CONNECT_TIMEOUT_MS, signal, () => next.settled).catch(() => {});
+        return next?.take() ?? connectToSocket(socket);
+      };
     // ssh reports the same error for an engine that is not listening and for forbidden forwarding.
     if (!(await isListening())) throw new Error('the Docker engine just stopped');
     let first: Duplex | null = await dial();
     return async () => {
       const stream = first;
       first = null;
-      return stream ?? dial();
+      return stream?.readable ? stream : dial();
     };
   }
 
   let transport: Promise<() => Promise<Duplex>> | null = null;
-  return async () => {
-    const pending = transport ?? chooseTransport();
+  function transportOf(streamsAhead: number): Promise<() => Promise<Duplex>> {
+    const pending = transport ?? chooseTransport(streamsAhead);
     transport = pending;
     pending.catch(() => {
       if (transport === pending) transport = null;
     });
-    return (await pending)();
+    return pending;
+  }
+  return {
+    connect: async () => (await transportOf(0))(),
+    connectAhead: () => void transportOf(STREAMS_AHEAD), // `connect` tries again after a failure
   };
 }
 

@@ -8,9 +8,8 @@ import { lastLine, tailOf } from '../../../base/tail.ts';
 import { NotReached } from '../../../docker/not-reached.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
 import type { PortRef } from '../../refs.ts';
-import { withConnectAhead } from './connect-ahead.ts';
 import type { Spawn } from './engine-by-ssh.ts';
-import { createEngineStreams } from './engine-streams.ts';
+import { createEngineStreams, type EngineStreams } from './engine-streams.ts';
 import type { OpenLogin } from './login-cache.ts';
 import { createPortStreams } from './port-by-ssh.ts';
 import {
@@ -29,11 +28,7 @@ const LOGIN_TIMEOUT_MS = 15_000;
 const GREETING_TIMEOUT_MS = 3_000;
 
 /** An SSH master connection to a host, which carries streams to its engine. */
-export interface Tunnel extends OpenLogin {
-  /** Opens a stream to the host's engine. Rejects with a user-facing message. */
-  connect(): Promise<Duplex>;
-  /** Opens the stream that the next `connect` returns. The first stream takes three round trips, and each later one takes one. */
-  connectAhead(): void;
+export interface Tunnel extends OpenLogin, EngineStreams {
   /** Opens a TCP connection from the host. If the host cannot connect, the stream fails. */
   connectTo(destination: PortRef): Promise<Duplex>;
   /** The ControlPath through which other ssh processes share this connection. */
@@ -141,7 +136,7 @@ export async function openTunnel(
     const canAccessSocket = engine === 'yes' || engine === 'off';
     const streams = { canAccessSocket, socket, control, isListening, clock, signal, run };
     return {
-      ...withConnectAhead(createEngineStreams(streams), ended),
+      ...createEngineStreams(streams),
       connectTo: createPortStreams({ socket, control }, { clock, signal, run }),
       control,
       address: greeting.address,
