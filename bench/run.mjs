@@ -29,6 +29,7 @@ const NAMES = [
   'queue',
   'rebuild',
   'releases',
+  'round-trips',
   'route',
   'route-changes',
   'stack-pages',
