@@ -143,7 +143,8 @@ export const emptySteps = (cluster: string, backup: ServiceBackup): readonly str
 ];
 
 /**
- * Points out the files on the source of an unverified move, which a restore or an empty start would not use.
+ * Points out the files on the source of an unverified move, or the final snapshot of a canceled one, which a restore or an
+ * empty start would not use.
  * @param backupAt when the chosen backup started, in ms since the epoch
  */
 export function moveSourceSteps(
@@ -151,6 +152,11 @@ export function moveSourceSteps(
   service: string,
   backupAt?: number,
 ): readonly string[] {
+  const { move } = status;
+  if (move?.keptSnapshot && [move.service, ...(move.with ?? [])].includes(service))
+    return [
+      `The snapshot ${move.keptSnapshot} of the canceled move has later writes of ${service} than any backup, and the next pruning removes it. To save it with restic first, answer no (docs/guides/moves.md#if-the-source-fails)`,
+    ];
   const source = latestSourceOf(service, moveSourcesIn(status.volumes));
   if (!source) return [];
   const keep = `Leave the files that the move of ${service} set aside on ${source.node}`;

@@ -5,6 +5,7 @@ import { copiesOfSources } from '../../model/data/volumes.ts';
 import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import { pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
+import { keptSnapshotOf } from '../../model/problems/recovery-steps.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
@@ -15,13 +16,25 @@ const FINISHED_MOVE_VISIBLE_MS = 24 * 3_600_000;
 /** The status of the current or latest move. */
 export function moveOf({ record, observed }: StatusInput): Pick<ClusterStatus, 'move'> {
   const move = record?.backups?.move;
-  if (!record || !move || (move.phase === 'over' && observed.now - move.since > FINISHED_MOVE_VISIBLE_MS)) return {};
+  if (!record || !move) return {};
+  const keptSnapshot = keptSnapshotOf(move);
+  if (move.phase === 'over' && observed.now - move.since > FINISHED_MOVE_VISIBLE_MS && !keptSnapshot) return {};
   const { service, others, from, to, asked, awayMs } = move;
   const downtime = awayMs === undefined ? {} : { awaySeconds: Math.round(awayMs / 1_000) };
   const companions = others && { with: Object.keys(others) };
   const wayBack = mayNeedToReturn(move, record, observed) && { moveBack: SKEP.move(record.cluster, service, from) };
   return {
-    move: { service, ...companions, from, to, askedAt: isoTime(asked), ...stateOf(move), ...downtime, ...wayBack },
+    move: {
+      service,
+      ...companions,
+      from,
+      to,
+      askedAt: isoTime(asked),
+      ...stateOf(move),
+      ...downtime,
+      ...wayBack,
+      ...(keptSnapshot && { keptSnapshot }),
+    },
   };
 }
 

@@ -1,3 +1,4 @@
+import { pinnedNodeFromConstraints } from '../policy/pinned-node.ts';
 import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterRecord } from '../record.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
@@ -17,26 +18,44 @@ export interface MoveSource {
   readonly restoredFrom?: number | undefined;
 }
 
-/** Null unless the copy is on the source of an unverified move, or of one that is setting its files aside. */
-export function moveSourceOf(
-  { source, disk, unverified }: VolumeCopy,
+/** Whether the last move has failed to set this copy aside on its source, while its service is still on the destination. */
+export function isLeftInPlace(
+  { source, disk, mark, unverified }: VolumeCopy,
   { backups, spec }: Pick<ClusterRecord, 'backups' | 'spec'>,
   services: readonly ServiceView[],
-): MoveSource | null {
+): boolean {
   const { move } = backups ?? {};
+  if (move?.phase !== 'over' || move.why !== undefined || move.trouble === undefined) return false;
+  if (mark !== 'superseded' || unverified || usesExistingMachines(spec.spec.provider)) return false;
+  const isSwitched = services.some((view) => view.name === move.service && pinnedNodeFromConstraints(view) === move.to);
+  return isSwitched && move.from === disk?.node && move.sources.includes(source);
+}
+
+/** Null unless the copy is on the source of an unverified move, or of one that has yet to set its files aside. */
+export function moveSourceOf(
+  copy: VolumeCopy,
+  record: Pick<ClusterRecord, 'backups' | 'spec'>,
+  services: readonly ServiceView[],
+): MoveSource | null {
+  const { source, disk, unverified } = copy;
+  const { backups, spec } = record;
+  const { move } = backups ?? {};
+  const isInPlace = isLeftInPlace(copy, record, services);
   const isEnding =
     move !== undefined &&
     (move.phase === 'aside' || move.emptied === move.from) &&
     move.from === disk?.node &&
     move.sources.includes(source) &&
     !usesExistingMachines(spec.spec.provider);
-  const until = isEnding ? (move.stoppedAt ?? move.since) : (unverified?.stoppedAt ?? unverified?.at);
+  const until =
+    move && (isEnding || isInPlace) ? (move.stoppedAt ?? move.since) : (unverified?.stoppedAt ?? unverified?.at);
   if (!disk || until === undefined) return null;
   const users = services.filter(({ localData }) => localData.includes(source));
   const restore = users
     .flatMap(({ name }) => backups?.services[name]?.aside ?? [])
     .find(({ at = 0, setup }) => at > until && !setup);
-  const isDiverged = !isEnding && (unverified?.to === '' || users.some(({ displaced }) => displaced));
+  const isReplaced = isInPlace ? restore !== undefined : unverified?.to === '';
+  const isDiverged = !isEnding && (isReplaced || users.some(({ displaced }) => displaced));
   return {
     node: disk.node,
     until,

@@ -1,6 +1,7 @@
 import { SKEP } from '../commands.ts';
+import { type Move, servicesInMove } from '../data/move.ts';
 import type { MoveSource } from '../data/move-source.ts';
-import { commandStep, losingData, type NextStep } from '../diagnosis.ts';
+import { type Advice, commandStep, losingData, type NextStep } from '../diagnosis.ts';
 import { formatUtcTime } from '../iso-time.ts';
 
 /** The choice between the copies of a service's data: its last backup, and the files on the source of a move. */
@@ -50,6 +51,17 @@ export function recoverySteps(
     returnStep(`${condition},`, cluster, service, source),
     ...(backup ? [restoreOf('or restore the older backup', cluster, backup)] : []),
   ];
+}
+
+/** The final snapshot of a canceled move, until its services run again. It is later than any backup. */
+export const keptSnapshotOf = ({ keptSnapshot, awayMs }: Move): string | undefined =>
+  awayMs === undefined ? keptSnapshot : undefined;
+
+/** Precedes the restore of a backup for a service whose node is lost, if a canceled move has left a later copy. */
+export function keptSnapshotAdvice(service: string, move: Move | undefined): Advice {
+  const snapshot = move && servicesInMove(move).includes(service) && keptSnapshotOf(move);
+  if (!snapshot) return false;
+  return `before you restore a backup, save the snapshot ${snapshot} with restic (docs/guides/moves.md#if-the-source-fails): it has all writes up to ${formatUtcTime(move.stoppedAt ?? move.since)}`;
 }
 
 export const isRestoreStep = ({ command }: NextStep): boolean => command?.split(' ').includes('--lost-node') === true;

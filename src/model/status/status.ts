@@ -59,6 +59,12 @@ const move = z.strictObject({
     .string()
     .optional()
     .describe('The command that moves the data back; present until the service has proved to work on the destination'),
+  keptSnapshot: z
+    .string()
+    .optional()
+    .describe(
+      'The final snapshot of a move that was canceled without its source; present until the service runs again',
+    ),
 });
 
 const plannedStep = z.strictObject({

@@ -11,7 +11,7 @@ import { pendingRequests } from '../../../model/data/requests.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import { cleanupWorkSteps, startWorkSteps, workResultOf } from '../data-work.ts';
-import { isMoveInProgress, planMoves, startRolloutMove, withoutEmptied } from '../moves/moves.ts';
+import { isMoveInProgress, planMoves, repeatAside, startRolloutMove, withoutEmptied } from '../moves/moves.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { afterOldContainers } from './after-exit.ts';
 import { releaseSteps, withAwaitedData } from './awaiting.ts';
@@ -25,6 +25,7 @@ import { outcomeOf } from './outcome.ts';
 import { withinBudget } from './record-budget.ts';
 import { isRestoreWaiting, nextRequest } from './requests.ts';
 import { advanceRestore } from './restore.ts';
+import { needsAsideForReturn } from './return.ts';
 import { msUntilDue, nextRoutine } from './schedule.ts';
 import { statesOf } from './state.ts';
 import type { PhaseInput, Transition } from './transition.ts';
@@ -127,6 +128,12 @@ function decide(backups: BackupsRecord, situation: LiveSituation, order?: MoveOr
   const declared = situation.desired.spec.spec.backups;
   if (!declared) return { steps: [], nextRecord: backups, requeueAfterMs: null };
 
+  if (backups.move && needsAsideForReturn(backups.move, situation))
+    return {
+      steps: [],
+      nextRecord: { ...backups, ...repeatAside(backups.move, situation) },
+      requeueAfterMs: POLL_MS.next,
+    };
   const next = nextRequest(backups.services, situation);
   if (next) {
     const { request, decision } = next;

@@ -1,9 +1,13 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { type Move, servicesInMove } from '../../../model/data/move.ts';
+import { isLeftInPlace } from '../../../model/data/move-source.ts';
 import type { RestoreOperation } from '../../../model/data/operation.ts';
+import { pendingRequests } from '../../../model/data/requests.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { servicesSharingVolumes } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
+import { reachableNode } from './data-nodes.ts';
 
 /**
  * Plans `skep restore --undo --to SOURCE`: a swap that brings back the files which an unverified move has set aside on
@@ -19,6 +23,12 @@ export function planReturn(
   const volumes = servicesSharingVolumes(service, situation.swarm).flatMap(({ localData }) => localData);
   const copies = situation.copies.filter((copy) => copy.disk?.node === source && volumes.includes(copy.source));
   const [move] = copies.flatMap((copy) => copy.unverified ?? []).sort((a, b) => b.at - a.at);
+  if (copies.some((copy) => isLeftInPlace(copy, situation.record, situation.swarm.services)))
+    return fail(
+      reachableNode(source, situation)
+        ? `skep could not prepare the files on ${source}: ${situation.record.backups?.move?.trouble}. Fix the cause, and repeat the command`
+        : `${source} is unreachable`,
+    );
   if (!move) return fail(`${source} is not the source of an unverified move of ${service.name}`);
   if (!move.aside) return fail(`${source} does not list the files that the move of ${service.name} set aside`);
   const setup = setupBefore(move.at, situation.record.backups?.services[service.name]);
@@ -27,6 +37,22 @@ export function planReturn(
     swap: { kind: 'swap', sources: copies.map((copy) => copy.source), mark, undoes: move.aside.mark },
     ...(setup && service.database && { upgrade: { before: service.database, after: setup } }),
   });
+}
+
+/**
+ * Whether a return waits for the files that the move has failed to set aside. That phase is repeated first, once for each
+ * request, because it may have moved only some of them.
+ */
+export function needsAsideForReturn(move: Move, situation: LiveSituation): boolean {
+  const { record, copies, swarm } = situation;
+  return (
+    copies.some((copy) => isLeftInPlace(copy, record, swarm.services)) &&
+    reachableNode(move.from, situation) !== null &&
+    pendingRequests(record).some(
+      ({ ref, intent, service }) =>
+        ref.kind === 'Undo' && intent.to === move.from && ref.at > move.since && servicesInMove(move).includes(service),
+    )
+  );
 }
 
 /** What the database ran before a major upgrade that came after this time, and has not been undone. */

@@ -27,11 +27,21 @@ export function isSourceUnusable({ from }: Move, situation: LiveSituation): bool
   return source?.member?.state !== 'ready' || source.machine.state === 'stopped' || isTerminating(source);
 }
 
-/** Whether `copied` has every write of the stopped service. An update of the service might have started it. */
-function hasFinalCopy({ phase, service, version, finalVersion }: Move, { swarm }: LiveSituation): boolean {
+/**
+ * Whether `copied` has every write of the stopped service. A new version of the service may mean that it was started, so a
+ * source that is ready repeats the copy. But a new Raft leader changes the version too, and the source may have been the
+ * leader. So without that node, the copy counts for as long as the service is seen to be stopped.
+ */
+function hasFinalCopy({ phase, service, from, version, finalVersion }: Move, situation: LiveSituation): boolean {
   const isUploaded = phase === 'last-bring' || phase === 'start' || (phase === 'last-copy' && finalVersion === version);
-  return isUploaded && swarm.services.some((view) => view.name === service && view.version === version);
+  const view = situation.swarm.services.find(({ name }) => name === service);
+  const isSourceReady = memberNamed(from, situation)?.member?.state === 'ready';
+  return isUploaded && (view?.version === version || (view?.replicas === 0 && !isSourceReady));
 }
+
+/** Whether the source has not reported to a new Raft leader yet. The leader soon lists it as ready or down. */
+export const isSourceUnknown = ({ from }: Move, situation: LiveSituation): boolean =>
+  memberNamed(from, situation)?.member?.state === 'unknown';
 
 /** Whether the move finishes without its source, whatever its limits. */
 export const isFinishingWithoutSource = (move: Move, situation: LiveSituation): boolean =>

@@ -27,6 +27,8 @@ export interface MoveObservation {
   readonly obstacle: string | null;
   /** The source has failed, and the final copy is in the repository. See `failed-source.ts`. */
   readonly isWithoutSource?: boolean;
+  /** After an election, the source may yet turn out to be ready. */
+  readonly isSourceUnknown?: boolean;
 }
 
 export interface MovePlan {
@@ -267,8 +269,10 @@ function planPhase(
     case 'last-copy':
     case 'last-bring':
     case 'start': {
+      const isUpdated = service.version !== version;
+      if (isUpdated && isWithoutSource && observation.isSourceUnknown) return unchanged;
       // The service may have been started meanwhile, and have written data that the copy lacks.
-      if (service.version !== version || service.replicas > 0 || mayBeWriting)
+      if (version === undefined || (isUpdated && !isWithoutSource) || service.replicas > 0 || mayBeWriting)
         return {
           next: enterPhase(withoutCopy(move), 'stop', now, version === undefined ? {} : { version }),
           placement: null,

@@ -9,7 +9,7 @@ import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
-import { isFinishingWithoutSource, isSourceUnusable, reasonDestinationLost } from './failed-source.ts';
+import { isFinishingWithoutSource, isSourceUnknown, isSourceUnusable, reasonDestinationLost } from './failed-source.ts';
 import { checkImages } from './image-check.ts';
 import { jobsInMove, mayMove, reasonNotAcceptingTasks, volatileReasonAmong } from './may-move.ts';
 import {
@@ -128,8 +128,13 @@ export function startRolloutMove(
 ): MovesPlan['nextRecord'] | null {
   const rollout = { lastRequest: lastRequestOf(situation.record.backups?.move) };
   if (order?.kind === 'start') return { move: { ...startMove({ ...order, at: situation.now }, situation), rollout } };
-  if (order?.kind !== 'repeat-aside') return null;
-  const { trouble: _, unobservedSince: __, ...move } = order.move;
+  return order?.kind === 'repeat-aside' ? repeatAside(order.move, situation) : null;
+}
+
+/** The state in which a move that has ended tries again to set its source's files aside, with the limits of a rollout's move. */
+export function repeatAside(ended: Move, situation: LiveSituation): MovesPlan['nextRecord'] {
+  const { trouble: _, unobservedSince: __, ...move } = ended;
+  const rollout = { lastRequest: lastRequestOf(situation.record.backups?.move) };
   return recordPhase({ ...move, phase: 'aside', since: situation.now, rollout }, situation).nextRecord;
 }
 
@@ -294,6 +299,7 @@ function observeMove(move: Move, situation: LiveSituation, result: MoveObservati
     ),
     result,
     isWithoutSource: isFinishingWithoutSource(move, situation),
+    isSourceUnknown: isSourceUnknown(move, situation),
     obstacle:
       reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ??
       newVolumeUser(move, swarm) ??

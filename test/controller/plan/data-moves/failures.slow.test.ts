@@ -7,7 +7,9 @@ import { pinnedNodeFromConstraints } from '../../../../src/model/policy/pinned-n
 import { problemsOf } from '../../../../src/model/problems/collect.ts';
 import type { ServiceData } from '../../../../src/providers/service-data.ts';
 import { snapshotsIn } from '../../../../src/providers/simulated/data-work.ts';
+import { installLeader } from '../../../../src/providers/simulated/raft.ts';
 import type { World } from '../../../../src/providers/simulated/world.ts';
+import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
 import { app, HOME, labelled, postgres } from '../data/data-cluster.ts';
 import { aShop, DATABASE, FILES } from './shop.ts';
 
@@ -34,6 +36,14 @@ async function aRollout(services: object = DATABASE, spec: object = {}) {
     start: (machine = 'second') => shop.commit(machine, {}, spec),
     pin: (name = 'shop_db') => pinnedNodeFromConstraints({ constraints: serviceNamed(name)?.constraints ?? [] }),
     snapshots: () => world()?.copies?.map(({ id }) => id) ?? [],
+    /** A new leader stores each service that has a virtual IP again, which changes the service's version. */
+    electLeader: () =>
+      sim.worlds.change(sim.cluster, 'set-swarm', new AbortController().signal, ({ world: current }) => {
+        for (const swarm of current?.swarms ?? []) {
+          if (current && swarm.leader) installLeader(current, swarm, swarm.leader);
+          for (const service of swarm.services) service.version = ++swarm.index;
+        }
+      }),
     async wait(ms: number) {
       const end = sim.clock.now() + ms;
       await shop.until(() => sim.clock.now() >= end);
@@ -68,6 +78,23 @@ describe('a source that fails after the final copy', () => {
     expect([shop.move()?.why, shop.pin(), shop.tasksOf('shop_db').length]).toEqual([undefined, destination, 1]);
   });
 
+  it.each([
+    ['is lost', true],
+    ['is healthy', false],
+  ])('is not mistaken for a start of the service by a new Raft leader, if the source %s', async (_, isLost) => {
+    const shop = await aRollout();
+    shop.start();
+    await shop.untilPhase('last-bring');
+    const destination = shop.destination();
+    const repair = shop.override('last-bring', null);
+    if (isLost) await shop.sim.acts.removeMachine(shop.sim.cluster, shop.source);
+    await shop.electLeader();
+    repair();
+    await shop.untilPhase('over');
+    // A source that works repeats the final copy, because the new version may also mean a start.
+    expect([shop.move()?.why, shop.pin(), shop.move()?.finalCopies]).toEqual([undefined, destination, isLost ? 1 : 2]);
+  });
+
   it('leaves the move to repeat a failed download with the same snapshot, also one that failed before', async () => {
     const shop = await aRollout();
     shop.start();
@@ -100,6 +127,11 @@ describe('a source that fails after the final copy', () => {
     await shop.wait(5 * MINUTE);
     expect(shop.snapshots()).toContain(snapshot);
     expect(shop.status().holds.find(({ reason }) => reason === 'DataMissing')?.why).toContain(snapshot);
+    const down = problemsOf(shop.status()).filter(({ reason }) => ['ServiceDown', 'StackDegraded'].includes(reason));
+    expect(down.map(({ nextSteps }) => nextSteps?.[0]?.text.includes(snapshot))).toEqual([true, true]);
+    const cli = await createCliBeside(shop.sim, { answer: 'no' });
+    await cli.run('restore', 'demo', 'shop_db', '--to', shop.first.find((id) => id !== shop.source) ?? '');
+    expect(said(cli).replace(/\s+/g, ' ')).toContain(`The snapshot ${snapshot}`);
   });
 
   it('keeps the snapshot if the move is canceled before the swarm has noticed the failure', async () => {

@@ -15,7 +15,7 @@ const UNSAVED = { db: postgres('rows', labelled({ ...HOME, 'skep.backup': 'none'
 const SAVED_FILES = { files: app('other', labelled(FILES)) };
 
 /** A rollout has just moved `shop_rows`. */
-async function afterSwitch(services: object = DATABASE, workers = 1) {
+async function afterSwitch(services: object = DATABASE, workers = 1, failsAside = false) {
   const shop = await aShop(services, workers);
   const { sim } = shop;
   const world = () => sim.worlds.read(sim.cluster) ?? expect.fail('the cluster is gone');
@@ -25,6 +25,10 @@ async function afterSwitch(services: object = DATABASE, workers = 1) {
     return machine ? writesIn(world(), machine, sourceOn(machine, volume)) : {};
   };
   shop.commit('second');
+  if (failsAside) {
+    await shop.untilPhase('start');
+    await sim.acts.refuseDataWork(sim.cluster, move()?.from as MachineId);
+  }
   await shop.until(() => move()?.phase === 'over' && move()?.sources.includes('shop_rows'));
   const { from = '', to = '', stoppedAt = 0 } = move() ?? {};
   const cli = await createCliBeside(sim, { answer: 'yes' });
@@ -160,6 +164,27 @@ describe('a destination that is destroyed before its first backup', () => {
       { [uploads[0] ?? '']: expect.any(Number) },
     ]);
     await shop.until(() => shop.status().stacks?.[0]?.state === 'Healthy');
+  });
+});
+
+describe('a destination that is destroyed after the source has failed to set its files aside', () => {
+  it('is replaced by those files, once the source works again', async () => {
+    const shop = await afterSwitch(DATABASE, 1, true);
+    await shop.destroy();
+    const steps = await shop.untilDown();
+    expect(steps[0]).toMatchObject({ command: shop.back, text: expect.stringContaining(shop.stop) });
+    await shop.type(`${shop.back} --no-wait`);
+    await shop.until(() => shop.status().backupRequests?.[0]?.state === 'Failed');
+    expect(JSON.stringify(shop.status().backupRequests)).toContain('Permission denied');
+
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId, false);
+    await shop.wait(10_000);
+    await runAdvice(await shop.untilDown(), shop.back, shop.type);
+    expect(Object.keys(shop.delivered)).toHaveLength(1);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.untilReady();
+    expect(shop.machines().map((node) => shop.writesOn(node))).toContainEqual(expect.objectContaining(shop.delivered));
   });
 });
 
