@@ -63,19 +63,20 @@ async function follow({ stack, sent }: Removal, access: RemovalAccess, paths: Pa
     checkedHash = status.specHash;
     const reported = status.stacks?.find(({ name }) => name === stack);
     const services = servicesOf(stack, status);
-    if (isSeen() && !reported && services.length === 0 && !status.routes?.some((route) => route.stack === stack))
-      return null;
+    const hasRoutes = status.routes?.some((route) => route.stack === stack) === true;
+    if (isSeen() && !reported && services.length === 0 && !hasRoutes) return null;
     if (paused) throw new CliError(`The cluster is paused: ${paused.release}`);
     if (!isSeen()) return 'the controller has not accepted the new spec yet';
     const isHeld = reported?.change === change;
-    const isRetained = !reported && services.length > 0 && spec?.spec.deletionPolicy === 'Retain';
+    // `docker stack rm` fails while the proxy is on the stack's network.
+    const isRetained = !reported && !hasRoutes && services.length > 0 && spec?.spec.deletionPolicy === 'Retain';
     if (!hasActed && (isHeld || isRetained)) {
       await readSpecAgain();
       await (isHeld ? access.confirm(change) : access.removeServices(stack));
       hasActed = true;
     }
     if (reported) return isHeld ? 'the removal is confirmed' : reported.because;
-    return services.length > 0 ? `Docker still has ${services.join(', ')}` : 'the proxy still has its routes';
+    return hasRoutes ? 'the proxy still has its routes' : `Docker still has ${services.join(', ')}`;
   }
 
   for (let printed = ''; ; ) {

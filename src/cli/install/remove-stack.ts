@@ -104,6 +104,6 @@ function describeLeftovers(cluster: string, { stack, remote, hasRelease }: Entry
         ]
       : []),
     ...(hasRelease ? [`Its secrets stay. ${offerCommand('To delete them', SKEP.purgeSecrets(cluster, stack))}`] : []),
-    `The next release of ${stack} brings it back, and so can a push from a repository that lists it. Delete its release workflow and its entry there.`,
+    `The next release of ${stack} brings it back, and so can a push or a release from a repository that lists it. Delete its release workflow and its entry there.`,
   ];
 }
