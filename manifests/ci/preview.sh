@@ -11,6 +11,7 @@
 #   TIMEOUT      for a release: give up after this long, default 15m
 #   SKEP         the skep command, default skep
 #
+# Any arguments after release are passed on to skep deploy, as in: preview.sh release --registry-auth
 # Exit 0: the preview runs, or is gone; 1: the release or the removal has failed; 2: bad input.
 set -euf
 
@@ -41,7 +42,8 @@ release() {
   fi
   # A force push leaves the last release out of the branch's history.
   export FILES REPLACE=true SECRETS="${PREVIEW_ENV:+.env}"
-  exec sh "$(dirname "$0")/release.sh" --name "$STACK" ${ROUTE:+--route "$ROUTE"}
+  # Without --build, a service that also has an image would run the registry's code, and not this commit's.
+  exec sh "$(dirname "$0")/release.sh" --name "$STACK" --build ${ROUTE:+--route "$ROUTE"} "$@"
 }
 
 remove() {
@@ -53,7 +55,7 @@ remove() {
 }
 
 case ${1:-} in
-  release) release ;;
+  release) shift && release "$@" ;;
   remove) remove ;;
   *) fail 'pass release or remove' ;;
 esac

@@ -37,7 +37,7 @@ import { assertProfilesKeepServices, profilesOf } from './profiles.ts';
 import { createProjectLoader, type ProjectLoader } from './project-loader.ts';
 import { publicNamesOf } from './redaction.ts';
 import { releaseAdvice } from './release/advice.ts';
-import { chooseSpec, type SpecChoice } from './release/choose-spec.ts';
+import { chooseSpec, isSecondStackOn, type SpecChoice } from './release/choose-spec.ts';
 import { draftRelease, type ReleaseInputs } from './release/draft-release.ts';
 import { bytesIn } from './release/env-files.ts';
 import { type ProjectSecrets, readSecrets, type SecretInputs } from './release/secrets.ts';
@@ -96,9 +96,10 @@ export async function draftDeployment(
     throw badInput(`Stack ${name} has released: true, which needs skep 0.10. ${whyNoReleases} Nothing was written.`);
   const deployed = entryIn(controller.located, name);
   const keepsImages = isReleased(deployed) && request.buildMode === 'none';
+  const originOf = () => ({ ...found.origin, name: projectNameOf(found.found, found.read) });
   function choose(): Promise<SpecChoice> {
-    const project = { ...found.origin, name: projectNameOf(found.found, found.read) };
-    const stack = { name, project, source: found.source, isReplacing: request.isReplacing === true, keepsImages };
+    const isReplacing = request.isReplacing === true;
+    const stack = { name, project: originOf(), source: found.source, isReplacing, keepsImages };
     return chooseSpec(local, stack, controller, paths, caller);
   }
   // The secrets of a stack outlive its entry, so a run that adds the entry again is no first run.
@@ -145,7 +146,10 @@ export async function draftDeployment(
   const absent = earlyChoice ? [] : absentPrivateFiles(project, located, request, controller);
   const isRebuilt = earlyChoice !== null && !source;
   const loaded = await loadProject(request, project, { absent, isRebuilt, loader }, caller);
-  const spec = earlyChoice ?? (isEligible && loaded.builds.targets.length > 0 ? await choose() : null);
+  // Nobody commits a job's copy, and a copied preview would push the settings of its unmerged branch.
+  const isPreview = () => caller.env.SKEP_PIPELINE === 'true' && isSecondStackOn(controller, name, originOf());
+  const getsField = isEligible && (loaded.builds.targets.length > 0 || isPreview());
+  const spec = earlyChoice ?? (getsField ? await choose() : null);
   if (!spec) assertNoVariables(request, project, located, controller);
   const { declaration, ...parts } = loaded;
   const keptParts = spec ? [] : await keptPartsOf(local, name, controller, paths, caller);

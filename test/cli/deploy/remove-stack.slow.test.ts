@@ -99,6 +99,22 @@ describe('skep push --remove-stack', () => {
     expect(servicesOf(team)).toEqual(['shop_web']);
   });
 
+  it("removes retained services only after the proxy has dropped their routes, because it uses the stack's network", async () => {
+    const team = await withStaging('Retain');
+    const route = { stack: 'staging', host: 'staging.test', service: 'staging_web', state: 'Pending' };
+    const seen: string[][] = [];
+    async function onSleep(): Promise<void> {
+      await team.reconcile();
+      if (seen.length === 4) return;
+      seen.push(servicesOf(team));
+      const file = team.sim.status();
+      const text = JSON.stringify({ ...file, status: { ...file.status, routes: [route] } });
+      team.ana.write({ '../status/demo.json': text });
+    }
+    const { code, output } = await team.ana.removeStack('staging', { yesIKnow: 'demo', onSleep });
+    expect([code, seen.at(-1), servicesOf(team)], output).toEqual([0, ['shop_web', 'staging_web'], ['shop_web']]);
+  });
+
   it('stops if another run adds the entry again', async () => {
     const team = await withStaging('Retain');
     const ben = team.clone('ben');
@@ -121,10 +137,10 @@ describe('the recipe for previews', () => {
   const [FLAG, TEXT] = [{ type: 'boolean' }, { type: 'string' }] as const;
 
   /** Runs preview.sh with a skep that only prints its arguments, and then those commands in the simulation. */
-  async function job(team: Team, step: string, number: number, code = 0) {
+  async function job(team: Team, step: string, number: number, code = 0, changes = {}) {
     const runner = team.runner();
     runner.git('checkout', '-b', `pr-${number}`);
-    await runner.commit(`Change ${code}`, { 'compose.yaml': composeWith(code, DB) });
+    await runner.commit(`Change ${code}`, { 'compose.yaml': composeWith(code, DB), ...changes });
     const variables = JSON.stringify(pipeline('github-preview.yml').env).replaceAll(/\$\{\{.*?\}\}/g, `${number}`);
     const env = {
       ...JSON.parse(variables),
@@ -138,6 +154,7 @@ describe('the recipe for previews', () => {
       const options = {
         yes: FLAG,
         replace: FLAG,
+        build: FLAG,
         purge: FLAG,
         timeout: TEXT,
         name: TEXT,
@@ -151,8 +168,9 @@ describe('the recipe for previews', () => {
       const [command, , stack] = positionals;
       const yesIKnow = values['yes-i-know'] ?? '';
       const { name, route: routes, file: files = [], secret: secrets = [], replace: isReplacing = false } = values;
+      const buildMode = values.build ? 'build' : undefined;
       const result = await (command === 'deploy'
-        ? runner.deploy({ name, routes, files, secrets, isReplacing, env: { SKEP_PIPELINE: 'true' } })
+        ? runner.deploy({ name, routes, files, secrets, isReplacing, buildMode, env: { SKEP_PIPELINE: 'true' } })
         : command === 'push'
           ? runner.removeStack(values['remove-stack'] ?? '', { yesIKnow })
           : runner.secrets({ stack, yesIKnow, ...(values.purge && { purge: true }) }));
@@ -179,6 +197,30 @@ describe('the recipe for previews', () => {
     const preview = JSON.parse(Buffer.from(files['releases/shop-pr-3.json'] ?? '', 'base64').toString());
     expect(Buffer.from(preview.files['stacks/shop-pr-3/.env'], 'base64').toString()).toContain('minnow');
     expect([files['releases/shop-pr-1.json'], team.released('.env')]).toEqual([undefined, PRODUCTION_ENV]);
+  });
+
+  it("builds the pull request's code for a service that also names an image", async () => {
+    const team = await aReleasedTeam();
+    await team.ana.deploy({ routes: ['shop.test=web:8080'], acmeEmail: 'ana@shop.test' });
+    const worker = '  worker: {build: ., image: acme/worker}\n';
+    await job(team, 'release', 1, 1, { 'compose.yaml': composeWith(1, worker + DB) });
+    const files = (await team.destination.read())?.pushed?.files ?? {};
+    const { entry } = JSON.parse(Buffer.from(files['releases/shop-pr-1.json'] ?? '', 'base64').toString());
+    expect(Object.keys(entry.built)).toEqual(['web', 'worker']);
+  });
+
+  it("releases a preview that builds nothing, and sends none of its branch's settings", async () => {
+    const team = await aReleasedTeam();
+    await team.ana.deploy({ routes: ['shop.test=web:8080'], acmeEmail: 'ana@shop.test' });
+    await team.ana.commit('Add a route');
+    team.ana.git('push');
+    const changes = (tag: number) => ({
+      'compose.yaml': `name: shop\nservices:\n  web: {image: "acme/shop:${tag}", env_file: .env}\n${DB}`,
+      [SPEC]: `${team.ana.read(SPEC)}  alerts: {delay: 7m}\n`,
+    });
+    for (const tag of [1, 2]) await job(team, 'release', 1, tag, changes(tag));
+    expect(team.spec().spec.stacks).toMatchObject([{ name: 'shop' }, { name: 'shop-pr-1', released: true }]);
+    expect(team.specText()).not.toContain('7m');
   });
 
   it.each(['shop', 'shop-pr-', ''])('refuses the name "%s"', (STACK) => {

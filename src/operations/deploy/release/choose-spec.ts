@@ -78,7 +78,7 @@ export async function chooseSpec(
   if (git) return chooseBranchSpec(local, remote, stack, controller, paths, caller);
 
   const { pushed } = set;
-  const isSecond = stack !== project.name && isSecondStack(stack, project, releaseHeadsIn(pushed.files, remote));
+  const isSecond = isSecondStackOn(controller, stack, project);
   const unsent = keepsImages ? setImagesOf(local, stack, controller) : [];
   const scope = {
     stack,
@@ -113,6 +113,12 @@ export async function chooseSpec(
       files: files.kept,
     }),
   };
+}
+
+/** Whether the controller has another released stack of this project, and this one lacks the project's name. */
+export function isSecondStackOn({ located, set }: ControllerFiles, stack: string, project: ProjectOrigin): boolean {
+  if (stack === project.name || !located || !set?.pushed) return false;
+  return isSecondStack(stack, project, releaseHeadsIn(set.pushed.files, located));
 }
 
 /** Replacing such a spec would remove the entries and settings of everybody else. */
