@@ -40,6 +40,8 @@ export interface ApplyDeps extends WriteDeps, ConfigInputs {
   readonly isProxyUp: boolean;
   /** Why a task of the proxy has failed, if one has. */
   readonly proxyFailure?: string | undefined;
+  /** True: that failure is Caddy's own, so the configuration with which it boots may be invalid. */
+  readonly exitsAtStart?: boolean | undefined;
   /** False while skep 0.12 may lead again, which cannot manage a loader. */
   readonly mayAddLoader: boolean;
   /** True: the proxy may be holding requests for a service, and a reload would fail them. */
@@ -74,8 +76,11 @@ export async function applyProxy(
   if (proxy && isUpdating(proxy, deps.clock.now())) return UPDATING;
   // skep 0.12 has led in between. This loader would send its old routes to the proxy as soon as that has the volume again.
   if (loader && !delivery) return deps.store.removeService(loader).then(() => UPDATING);
-  const isRunning = deps.isProxyUp || tasksOf(state, proxy).length > 0;
-  return proxy && delivery && isRunning && bootConfigOf(state)
+  // If a conversion has stopped at its first node, the tasks that still run have no admin socket.
+  const tasks = tasksOf(state, proxy);
+  const canReload =
+    tasks.length > 0 ? tasks.some(({ Spec }) => hasVolume({ Spec: { TaskTemplate: Spec } })) : deps.isProxyUp;
+  return proxy && delivery && canReload && bootConfigOf(state)
     ? applyThroughLoader(state, proxy, routes, delivery, deps)
     : applyByRestart(state, routes, deps);
 }
@@ -96,8 +101,8 @@ async function planRestart(state: ProxyState, { texts, isEdit }: RestartReasons,
 }
 
 /**
- * For a proxy that has no volume, or runs nowhere. Only such a proxy starts with a configuration that no node has accepted:
- * any other resumes with the loader's, and would notice an invalid one only after a reboot.
+ * For a proxy that has no volume, or runs with it nowhere. The latter gets a configuration that no node has accepted only
+ * if Caddy exits with the one that it has. Otherwise an invalid one could replace one that works.
  */
 async function applyByRestart(state: ProxyState, routes: readonly PlannedRoute[], deps: ApplyDeps): Promise<Progress> {
   const proxy = proxyOf(state);
@@ -108,13 +113,14 @@ async function applyByRestart(state: ProxyState, routes: readonly PlannedRoute[]
   const wanted = reloads ? wantedRoutesOf(state, routes) : served;
   const reloadWith = (image = '') => (reloads ? { keepsWebSockets: keepsWebSockets(image) } : null);
   let needed = reasonsWithoutReload(state, served, configChangesOf(state, served, deps, deps.clock.now()));
-  if (hadVolume && bootConfigOf(state)) {
-    needed = networkReasonsOf(state, wanted);
-    // A proxy that has not failed may be starting after a reboot, and then gets its changes from the loader.
-    const config = deps.proxyFailure ? await prepareConfig(state, served, reloadWith(imageNameOf(state)), deps) : null;
-    const isCorrection = config && config.stored?.id !== bootConfigOf(state)?.id;
-    if (isCorrection && configChangesOf(state, served, deps, deps.clock.now()).length > 0)
-      needed = { ...needed, texts: [...needed.texts, 'it runs nowhere, and its configuration has changed'] };
+  const boot = hadVolume ? bootConfigOf(state) : undefined;
+  const keepsFiles = boot !== undefined && !(deps.proxyFailure && deps.exitsAtStart);
+  if (boot) needed = networkReasonsOf(state, wanted);
+  // The loader is no guide here, because Docker rolls back each of its updates while the proxy is down.
+  if (boot && !keepsFiles) {
+    const { stored } = await prepareConfig(state, served, reloadWith(imageNameOf(state)), deps);
+    if (stored?.id !== boot.id)
+      needed = { ...needed, texts: [...needed.texts, 'it cannot start, and its configuration has changed'] };
   }
   const { reasons, image: next, imageError } = await planRestart(state, needed, deps);
   if (proxy && reasons.length === 0) {
@@ -122,13 +128,19 @@ async function applyByRestart(state: ProxyState, routes: readonly PlannedRoute[]
     return hadVolume || isPaused(proxy) ? { state: 'stalled' } : settle(state, proxy, routes, deps);
   }
   const image = next ?? (await unchangedImageOf(state, deps));
-  const files = await (await prepareConfig(state, served, reloadWith(image.name), deps)).createFiles();
+  const files = keepsFiles
+    ? filesOf(proxy)
+    : await (await prepareConfig(state, served, reloadWith(image.name), deps)).createFiles();
   const wasIdle = readCaddyConfig(currentConfigOf(state)?.data).routes.size === 0;
   const isIdle = proxy !== undefined && wasIdle && served.length > 0;
   await submitProxy(state, { image, files, routes: wanted, reloads, isIdle, reasons }, deps);
-  if (reloads) await deps.store.submitService(loaderSpecOf(image.pinned ?? image.name, files, deps), loaderOf(state));
+  const loader = loaderOf(state);
+  const loaded = keepsFiles && loader ? filesOf(loader) : files;
+  if (reloads) await deps.store.submitService(loaderSpecOf(image.pinned ?? image.name, loaded, deps), loader);
   return UPDATING;
 }
+
+const filesOf = (service: ProxyApiService | undefined) => service?.Spec.TaskTemplate.ContainerSpec ?? {};
 
 async function applyThroughLoader(
   state: ProxyState,
@@ -154,9 +166,11 @@ async function applyThroughLoader(
   if (reload.state !== 'settled') return reload;
   const { rejected } = reload;
   if (isDelivering(state, delivery, clock.now())) return { state: 'updating', rejected };
+  // That image may exit with the served configuration, and the one for it was rejected.
+  if (rejected && next && current.keepsWebSockets && !keepsWebSockets(next.name)) return reload;
   if (reasons.length > 0) {
     const image = next ?? (await unchangedImageOf(state, deps));
-    const files = (delivery.isConfirmed ? loader : proxy)?.Spec.TaskTemplate.ContainerSpec ?? {};
+    const files = filesOf(delivery.isConfirmed ? loader : proxy);
     await submitProxy(state, { image, files, routes: wanted, reloads: true, isIdle: false, reasons }, deps);
     return { state: 'updating', rejected };
   }
@@ -164,7 +178,7 @@ async function applyThroughLoader(
   if (isPaused(proxy)) return { state: 'stalled', rejected };
   // The rejected config must stay, because it is the only trace of that attempt.
   if (rejected) return reload;
-  const live = loader?.Spec.TaskTemplate.ContainerSpec ?? {};
+  const live = filesOf(loader);
   const spec = loaderSpecOf(proxy.Spec.TaskTemplate.ContainerSpec?.Image ?? '', live, deps);
   const { Image, Healthcheck } = spec.TaskTemplate.ContainerSpec;
   const isCurrent = live.Image === Image && live.Healthcheck?.Interval === Healthcheck.Interval;

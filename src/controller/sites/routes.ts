@@ -27,7 +27,7 @@ import type { ClusterRef } from '../../providers/refs.ts';
 import { type BackupStoresOptions, readBackupEnv } from '../backup-stores.ts';
 import { createAcmeLoader } from './acme-worker.ts';
 import type { Topology } from './proxy-service.ts';
-import { downSinceOf, interruptedServicesOf, proxyFailureOf, proxyNodesOf } from './swarm-facts.ts';
+import { downSinceOf, exitsAtStart, interruptedServicesOf, proxyFailureOf, proxyNodesOf } from './swarm-facts.ts';
 import type { PassTimes, SyncDeps } from './sync-routes.ts';
 
 /**
@@ -73,7 +73,10 @@ interface SyncRequest {
   readonly mayWrite: () => boolean;
 }
 
-type PassInputs = Pick<SyncDeps, 'runsEverywhere' | 'isProxyUp' | 'proxyFailure' | 'interruptedServices' | 'previous'> &
+type PassInputs = Pick<
+  SyncDeps,
+  'runsEverywhere' | 'isProxyUp' | 'proxyFailure' | 'exitsAtStart' | 'interruptedServices' | 'previous'
+> &
   PassTimes;
 
 interface ClusterRoutes {
@@ -278,6 +281,7 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
         runsEverywhere: proxyNodesOf(swarm).length >= eligible.length,
         isProxyUp: [...seenAt.values()].some((at) => now - at >= MIN_UPTIME_MS),
         proxyFailure: proxyFailureOf(swarm),
+        exitsAtStart: exitsAtStart(swarm),
       };
       const downSince = downSinceOf(routes, swarm, known?.downSince, now);
       if (known) Object.assign(known, { seenAt, downSince });

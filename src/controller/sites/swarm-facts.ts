@@ -7,6 +7,7 @@ import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 
 /** The proxy holds a request for this long. A service that has been down for longer delays no reload. */
 const MAX_HOLD_MS = 30_000;
+const FAILED_STARTUP_EXIT_CODE = 1;
 
 /** The IDs of the nodes on which the proxy runs. */
 export function proxyNodesOf({ services, tasks, members }: SwarmView): readonly string[] {
@@ -26,6 +27,10 @@ export function proxyFailureOf({ services, members }: SwarmView): string | undef
   // The tasks of a removed service, such as the user's former proxy, keep their ports until they have stopped.
   return reason === 'PortInUse' && !proxyPortConflictOf(services) ? undefined : message;
 }
+
+/** Whether Caddy itself gives up, as with an invalid configuration. A kill, a taken port or a missing image is no such failure. */
+export const exitsAtStart = ({ services }: SwarmView): boolean =>
+  services.find(({ name }) => name === PROXY_SERVICE)?.failure?.exitCode === FAILED_STARTUP_EXIT_CODE;
 
 /** Routed service → since when it has had no running task, in ms of the monotonic clock. */
 export function downSinceOf(

@@ -10,6 +10,7 @@ import { type Delay, ensureCertificate, type OrderDeps } from './ensure-certific
 import { renewalTimeOf } from './order-schedule.ts';
 import {
   answersChallenges,
+  canReach,
   certificateOf,
   conflictOf,
   currentConfigOf,
@@ -18,6 +19,7 @@ import {
   isWanted,
   proxyOf,
   runningRoutesOf,
+  upstreamNetworksOf,
 } from './plan-proxy.ts';
 import { objectsOf, type ProxyState } from './proxy-store.ts';
 import { removeProxy } from './proxy-writes.ts';
@@ -137,6 +139,9 @@ async function updateProxy(
 /** Caddy ties a held request to its configuration. An update may have started since the reconciliation, during an order. */
 function mayHoldRequests(state: ProxyState, { interruptedServices, clock }: SyncDeps): boolean {
   const routes = [...readCaddyConfig(currentConfigOf(state)?.data).routes.values()];
+  // A site is down until the proxy has restarted for its network, and that restart follows the reload.
+  if (routes.some((route) => upstreamNetworksOf(state, route).length > 0 && !canReach(state, route, clock.now())))
+    return false;
   return state.services.some(
     (service) =>
       routes.some(({ upstream }) => upstream?.startsWith(`${service.Spec.Name}:`)) &&

@@ -44,6 +44,8 @@ const aNode = (hostname: string) => ({
   ...{ id: hostname, hostname, state: 'ready' as const, engineVersion: '28.5.2' },
   availability: 'active' as 'active' | 'pause',
   runsProxy: true,
+  /** True: its proxy is still that of skep 0.12, without the volume. */
+  hasOldProxy: false,
   canStartLoader: true,
   /** The spec of its running loader. */
   loader: undefined as LoaderTask | undefined,
@@ -109,7 +111,7 @@ export function aSwarm(...hosts: string[]) {
     const active = members.filter(({ availability }) => availability === 'active');
     for (const node of active)
       if (!node.canStartLoader || JSON.stringify(node.loader) !== JSON.stringify(task))
-        node.loader = isValid && node.runsProxy && node.canStartLoader ? task : undefined;
+        node.loader = isValid && node.runsProxy && !node.hasOldProxy && node.canStartLoader ? task : undefined;
     if (loader?.UpdateStatus?.State !== 'updating') return;
     const { StartedAt } = loader.UpdateStatus;
     if (active.some((node) => node.loader)) loader.UpdateStatus = { State: 'completed', StartedAt };
@@ -123,8 +125,11 @@ export function aSwarm(...hosts: string[]) {
   function tasks() {
     const running = (name: string, NodeID: string, Spec: unknown) =>
       Spec ? { ServiceID: serviceNamed(name)?.ID, NodeID, Spec, Status: { State: 'running' } } : [];
-    return members.flatMap(({ id, runsProxy, loader }) =>
-      [running('skep-edge', id, world.isProxyUp && runsProxy && {}), running('skep-edge-config', id, loader)].flat(),
+    return members.flatMap(({ id, runsProxy, hasOldProxy, loader }) =>
+      [
+        running('skep-edge', id, world.isProxyUp && runsProxy && (hasOldProxy ? {} : proxy().TaskTemplate)),
+        running('skep-edge-config', id, loader),
+      ].flat(),
     );
   }
   async function call({ method, path, body }: EngineCall) {

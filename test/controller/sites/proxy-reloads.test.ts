@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { caddyConfigOf, targetOf } from '../../../src/controller/sites/caddy-config.ts';
 import { RESTART_TIMING } from '../../../src/controller/sites/proxy-service.ts';
-import { downSinceOf, interruptedServicesOf } from '../../../src/controller/sites/swarm-facts.ts';
+import { downSinceOf, exitsAtStart, interruptedServicesOf } from '../../../src/controller/sites/swarm-facts.ts';
 import { unreadyRouteOf } from '../../../src/model/sites/route.ts';
 import { aService, aSwarm as aSwarmView } from '../../support/planner/builders.ts';
 import { aSwarm, DAY, HOUR, issue, MINUTE } from './fake-swarm.ts';
@@ -11,6 +11,8 @@ const SHOP = { stack: 'shop', host: 'shop.test', service: 'shop_web', port: 80 }
 const WWW = { ...SHOP, host: 'www.test' };
 const BLOG = { stack: 'blog', host: 'blog.test', service: 'blog_web', port: 80 };
 const STEP = 20_000;
+const DOWN = { isProxyUp: false, runsEverywhere: false };
+const EXITS = { proxyFailure: 'it exits', exitsAtStart: true };
 
 type Settings = Parameters<ReturnType<typeof aSwarm>['pass']>[0];
 
@@ -191,6 +193,35 @@ describe('a configuration that Caddy rejects', () => {
     expect([routes, [...booted().routes.keys()], targets()]).toMatchObject([reported, ['shop.test'], ['shop_web:80']]);
   });
 
+  it('does not become that when the proxy is killed', async () => {
+    const { settle, events, restarts, booted } = await afterRejection();
+    events.length = 0;
+    await settle({ routes: [SHOP, BLOG], ...DOWN, proxyFailure: 'it was killed' });
+    expect([restarts(), [...booted().routes.keys()]]).toEqual([[], ['shop.test']]);
+  });
+
+  it('does not become that when the networks change while the proxy starts, and the loader keeps its routes', async () => {
+    const { pass, settle, world, addService, attached, booted, targets } = await aServingSwarm();
+    const moved = { ...SHOP, port: 81 };
+    await settle({ routes: [moved] });
+    world.invalidHost = 'blog.test';
+    await settle({ routes: [moved, BLOG] });
+    addService('blog_web', 'blog');
+    await pass({ routes: [moved, BLOG], ...DOWN });
+    expect([attached(), [...booted().routes.keys()]]).toEqual([['blog', 'net'], ['shop.test']]);
+    await settle({ routes: [moved, BLOG] });
+    expect(targets()).toEqual(['shop_web:81']);
+  });
+
+  it('delays an image that could not start with the served one', async () => {
+    const { settle, proxy, booted } = await afterRejection();
+    const image = () => proxy().TaskTemplate.ContainerSpec.Image;
+    const before = image();
+    expect([await settle({ routes: [SHOP, BLOG], image: 'caddy:2.6' }), image()]).toMatchObject([reported, before]);
+    await settle({ image: 'caddy:2.6' });
+    expect([image(), booted().keepsWebSockets]).toEqual(['caddy:2.6', false]);
+  });
+
   it('is tried again every few minutes, and stays reported in between', async () => {
     const { run, reloads, restarts, world, settle } = await afterRejection();
     for (let count = 0; count < 40; count += 1)
@@ -254,6 +285,14 @@ describe('while the proxy may hold requests for a service, a reload', () => {
     const { pass, reloads } = await aServingSwarm({ routes: [SHOP, WWW] });
     await pass({ routes, interruptedServices });
     expect(reloads()).toHaveLength(1);
+  });
+
+  it('does not wait while a served route needs a network that the proxy lacks', async () => {
+    const { run, networks, serviceNamed, attached } = await aServingSwarm();
+    networks.push({ Id: 'front' });
+    Object.assign(serviceNamed('shop_web')?.Spec ?? {}, { TaskTemplate: { Networks: [{ Target: 'front' }] } });
+    await run(STEP, STEP, { routes: [SHOP, WWW], interruptedServices });
+    expect(attached()).toEqual(['front']);
   });
 
   it('does not wait for a service without replicas', async () => {
@@ -321,9 +360,25 @@ describe('the loader', () => {
 describe('a proxy that runs nowhere', () => {
   it('restarts once with a corrected configuration, which no loader could deliver', async () => {
     const { settle, restarts, booted } = await aServingSwarm({ routes: [SHOP, WWW] });
-    const broken = { isProxyUp: false, runsEverywhere: false, proxyFailure: 'it exits' };
-    for (const _ of [1, 2, 3]) await settle(broken);
+    for (const _ of [1, 2, 3]) await settle({ ...DOWN, ...EXITS });
     expect([restarts().length, [...booted().routes.keys()]]).toEqual([1, ['shop.test']]);
+  });
+
+  it('restarts with a revert, although Docker has already rolled the loader back to it', async () => {
+    const { settle, restarts, booted } = await aServingSwarm();
+    await settle({ routes: [{ ...SHOP, port: 81 }], ...DOWN, ...EXITS });
+    for (const _ of [1, 2, 3]) await settle({ ...DOWN, ...EXITS });
+    expect([restarts().length, [...booted().routes.values()].map(targetOf)]).toEqual([2, ['shop_web:80']]);
+  });
+
+  it.each([
+    [1, true],
+    [137, false],
+    [null, false],
+  ])('is suspected of an invalid configuration after the exit code %s: %s', (exitCode, expected) => {
+    const task = { node: 'm1', state: 'failed', image: 'caddy', error: null, memoryLimitBytes: null, constraints: [] };
+    const services = [aService('skep-edge', { failure: { ...task, exitCode } })];
+    expect(exitsAtStart(aSwarmView({ services }))).toBe(expected);
   });
 
   it('gets a change from the loader if it is only starting', async () => {
@@ -347,6 +402,17 @@ describe('a proxy of skep 0.12', () => {
     expect([restarts(), reloads()]).toEqual(
       ['restarts', 'reloads'].map((verb) => [`proxy ${verb}: shop.test has a new certificate`]),
     );
+  });
+
+  it('restarts with the correction if the first converted node rejects its configuration', async () => {
+    const { pass, settle, members, serviceNamed, booted } = await aServingSwarm(old);
+    for (const node of members) node.hasOldProxy = true;
+    await pass({ routes: [SHOP, WWW] });
+    members[0].runsProxy = false;
+    Object.assign(serviceNamed('skep-edge') ?? {}, { UpdateStatus: { State: 'paused' } });
+    expect(booted().routes.size).toBe(2);
+    await settle({ runsEverywhere: false, ...EXITS });
+    expect([...booted().routes.keys()]).toEqual(['shop.test']);
   });
 
   it('gets no loader during the probation of the upgrade', async () => {
