@@ -7,10 +7,13 @@ import { withOneVersion } from '../../src/controller/stacks/one-version.ts';
 import type { Declared } from '../../src/model/declared.ts';
 import { type FileSet, filesOf } from '../../src/model/installed/file-set.ts';
 import type { DeclaredStack, ObservedStack } from '../../src/model/stack.ts';
-import { decodeFile } from '../../src/spec-files/delivery/cluster-files.ts';
+import { decodeFile, encodeFile, specIn } from '../../src/spec-files/delivery/cluster-files.ts';
 import { objectDestination } from '../../src/spec-files/delivery/destination.ts';
+import { UnusableCommit } from '../../src/spec-files/delivery/git/failure.ts';
 import { UnseenPush } from '../../src/spec-files/delivery/overwrite-check.ts';
+import { withKeptFiles } from '../../src/spec-files/delivery/parts/merge-files.ts';
 import { pushFiles } from '../../src/spec-files/delivery/push.ts';
+import { assertCommitKeepsReleases } from '../../src/spec-files/delivery/release-check.ts';
 import { findClusterSpec } from '../../src/spec-files/find-spec.ts';
 import { put, specText, temporaryDirectory } from '../controller/loop/support/specs.ts';
 import { aDesired } from '../support/planner/builders.ts';
@@ -67,6 +70,49 @@ describe('a push from a stale clone', () => {
     await put(join(home, 'ben/stacks/shop.yaml'), composeOf(3));
     await push('ben');
     expect(deployed()).toBe(composeOf(3));
+
+    // Having sent an earlier version of the file is not enough.
+    await expect(push('ana')).rejects.toThrow(UnseenPush);
+    expect(deployed()).toBe(composeOf(3));
+  });
+});
+
+const specFileWith = (stacks: string) => ({
+  'project/demo.yaml': encodeFile(`${specText('demo', 0)}  stacks: [${stacks}]\n`),
+});
+
+describe('a merged spec', () => {
+  it("is sent with the local files, and with the controller's version of only the other files that it needs", () => {
+    const shop = '{name: shop, compose: [shop.yaml]}';
+    const blog = '{name: blog, compose: [blog.yaml]}';
+    const [older, newer] = [
+      encodeFile('services: {web: {image: "web:1"}}'),
+      encodeFile('services: {web: {image: "web:2"}}'),
+    ];
+    const before = {
+      ...specFileWith(blog),
+      'project/shop.yaml': older,
+      'project/blog.yaml': older,
+      'project/unused.yaml': older,
+    };
+    const local = { ...specFileWith(`${shop}, ${blog}`), 'project/shop.yaml': newer };
+    expect(withKeptFiles(local, before, 'demo')).toEqual({ ...local, 'project/blog.yaml': older });
+  });
+});
+
+describe('a commit whose entry lacks released: true', () => {
+  const specWith = (fields: string) =>
+    specIn(specFileWith(`{name: shop, format: Compose, compose: [shop.yaml], ${fields}}`), 'demo', '/specs');
+  const checkAgainst = (deployed: string) => () =>
+    assertCommitKeepsReleases(specWith(''), specWith(deployed), () => true);
+
+  it("is refused if the stack is released, or if the controller's spec has errors and so cannot tell", () => {
+    expect(checkAgainst('released: true')).toThrow(UnusableCommit);
+    expect(checkAgainst('unknownField: 1')).toThrow(UnusableCommit);
+  });
+
+  it('is accepted once the stack has returned to its copy', () => {
+    expect(checkAgainst('released: false')).not.toThrow();
   });
 });
 
