@@ -19,7 +19,7 @@ describe('the loss of the only manager, after the promotion of a successor that 
   }
 
   beforeAll(async () => {
-    site = await startManagersSite('handover-loss', ['s1', 's2'], { managers: 1 });
+    site = await startManagersSite('lost-leader', ['s1', 's2'], { managers: 1 });
     await site.adopt();
     writeShop(site, 'one');
     await site.install();

@@ -70,6 +70,8 @@ export async function install(
     const leader = await applyPlan(opened, plan, options, paths, context).catch((error: unknown) => {
       throw withResumeHint(error);
     });
+    // Records the managers in this directory, whose next edit may delete their entries.
+    await findCopies(opened, context);
     // A manager that has left the spec is about to lose its copy.
     const standbys = plan.targets
       .map(({ server }) => server.name)
