@@ -104,7 +104,9 @@ describe('skep init --replace for a running only manager', () => {
       SKEP.push('prod'),
       SKEP.waitUntilReady('prod'),
     ]);
-    expect(site.stderr.text()).toMatch(/bind mount.*shop_mail.*DNS.*delete the entry of s1/s);
+    expect(site.stderr.text()).toMatch(
+      /bind mount.*shop_mail.*DNS.*delete the entry of s1.*skep push.*Commit.*skep wait/s,
+    );
   });
 
   it('prints what remains once the new server has joined, and first an upgrade and backups if they are needed', async () => {
@@ -119,6 +121,41 @@ describe('skep init --replace for a running only manager', () => {
         .match(/(?<=^ +)skep .*/gm)
         ?.slice(0, 3),
     ).toEqual([SKEP.install('prod'), SKEP.firstBackup('prod', 'REPOSITORY'), SKEP.move('prod', 'shop_db', 's2')]);
+  });
+
+  it('names the edit of its SSH destination before the change of DNS, if that is the domain of a route', async () => {
+    const site = await aShop();
+    site.world.servers['shop.test'] = site.serverAt('s1');
+    await put(site.dir, 'clusters/prod.yaml', (await site.localSpec()).replace('ssh: s1', 'ssh: shop.test'));
+    await expectRefusal(site, 'bigger-server.md');
+    expect(site.stderr.text()).toMatch(/replace shop.test with the IP address of s1.*Point your DNS/s);
+  });
+
+  describe('whose entry the operator has deleted', () => {
+    async function afterEdit(): Promise<Site> {
+      const site = await aShop(['s2']);
+      const [, successor] = parse(await site.localSpec()).spec.hosts.machines;
+      await editSpec(site, { workers: [], hosts: { machines: [{ ...successor, pool: 'managers' }] } });
+      return site;
+    }
+
+    it('advises the push that remains, and no recovery', async () => {
+      const site = await afterEdit();
+      await expectRefusal(site, SKEP.push('prod'), 'init s2 --replace s1');
+      expect(site.output()).not.toMatch(/quorum|skep recover/);
+    });
+
+    it('does not report it as replaced while its data keeps it a manager', async () => {
+      const site = await afterEdit();
+      await site.type('push');
+      site.serverAt('s2').role = 'manager';
+      for (const member of site.world.members) Object.assign(member, { role: 'manager', reachability: 'reachable' });
+      const since = new Date(0).toISOString();
+      const hold = { reason: 'LocalDataHeld', machine: 's1', what: 'replace s1', why: 'data', release: '', since };
+      const nodes = [aNode('s1'), aNode('s2', { address: '10.0.0.2' })];
+      Object.assign(site.world, { leader: 's2', status: { nodes, holds: [hold] } });
+      await expectRefusal(site, 'Leave it on', 'init s2 --replace s1');
+    });
   });
 
   it('refuses the server itself', async () => {

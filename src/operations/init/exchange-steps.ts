@@ -1,9 +1,11 @@
 import { compareVersions } from '../../base/versions.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { parseDestination } from '../../model/cluster-spec/ssh-destination.ts';
 import { SKEP } from '../../model/commands.ts';
 import { isBind } from '../../model/data/volumes.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { filesOf } from '../../model/installed/file-set.ts';
+import { routesOf } from '../../model/sites/route.ts';
 import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
 import type { InstalledController } from './installed-controller.ts';
 
@@ -33,7 +35,8 @@ function groupsOf(users: readonly (readonly string[])[]): readonly (readonly str
 }
 
 /** The steps that remain to move a site from its running only manager to another server. Pure. */
-export function describeExchange({ spec: { metadata, spec }, file, old, destination, controller }: Exchange): string[] {
+export function describeExchange({ spec: document, file, old, destination, controller }: Exchange): string[] {
+  const { metadata, spec } = document;
   const { status = null, version = null, fileSet } = controller ?? {};
   const git = fileSet && gitSourceIn(filesOf(fileSet));
   const cluster = metadata.name;
@@ -47,6 +50,8 @@ export function describeExchange({ spec: { metadata, spec }, file, old, destinat
     used.some(({ name, users }) => isBind(name) && users.some((user) => group.includes(user))),
   );
   const services = groups.flatMap((group) => (withBinds.includes(group) ? [] : group.slice(0, 1)));
+  const ssh = spec.hosts?.machines.find(({ name }) => name === old)?.ssh;
+  const domain = ssh && routesOf(document).find(({ host }) => host === parseDestination(ssh).host)?.host;
   const steps = [
     compareVersions(version ?? '0', MIN_VERSION) < 0 && [
       `Upgrade the controller, which needs skep ${MIN_VERSION} for the handover:`,
@@ -62,15 +67,18 @@ export function describeExchange({ spec: { metadata, spec }, file, old, destinat
     withBinds.length > 0 && [
       `A move takes no bind mount, so back up these services, and restore them on ${target}, as the guide describes: ${withBinds.flat().join(', ')}`,
     ],
+    domain && [
+      `In ${file}, replace ${domain} with the IP address of ${old} in its field ssh, because that record is about to change:`,
+      SKEP.push(cluster),
+    ],
     [`Point your DNS records to ${target}, and wait for their TTL.`],
     [
       `In ${file}, delete the entry of ${old}, set pool: ${MANAGERS} in that of ${target}, and lower the count of the pool ${successor?.pool ?? 'workers'} by 1.`,
     ],
-    [
-      `${git ? `Push that edit to the branch ${git.branch}. Then send` : 'Send'} the spec, and leave both servers on until the wait has succeeded:`,
-      SKEP.push(cluster),
-      SKEP.waitUntilReady(cluster),
-    ],
+    // With git too, because only a push checks the successor first.
+    ['Send the spec:', SKEP.push(cluster)],
+    [`Commit that edit${git ? `, and push it to the branch ${git.branch}` : ', which colleagues and pipelines need'}.`],
+    ['Leave both servers on until this command has succeeded:', SKEP.waitUntilReady(cluster)],
   ].flatMap((step) => (step ? [step] : []));
   return [
     `To move the site to ${destination} with all its data (docs/guides/bigger-server.md):`,

@@ -15,7 +15,13 @@ import { documentFor } from './connect.ts';
 import { type Replacement, refusal } from './facts.ts';
 import { inspectOnlyManager } from './inspect-only-manager.ts';
 import { readController, reasonTooOld, waitForFailover } from './installed-controller.ts';
-import { describeLostQuorum, isUnknown, reasonNotLost } from './judge-lost-server.ts';
+import {
+  describeLostQuorum,
+  describeRetiringManager,
+  describeUnsentExchange,
+  isUnknown,
+  reasonNotLost,
+} from './judge-lost-server.ts';
 import { confirmHostKey, type Inspection, scanKeys, tryLogin } from './probe-lost-server.ts';
 
 /** Gathers the evidence about the server that `--replace` names, before skep logs in to the new one. Changes nothing. */
@@ -86,6 +92,8 @@ async function gatherEvidence(
   const namesakes = members.filter((member) => member.name === name);
   if (!entry && !route && namesakes.length === 0) throw unknownName;
   const finished = { name, destination, unreachable, status: controller.status, pending: null, rebuild: null };
+  if (!entry && namesakes.some(({ isReachableManager }) => isReachableManager))
+    throw refusal([describeRetiringManager(cluster.name, name)]);
   if (!entry) return finished;
 
   const hostKey = entry.hostKey ?? preferredHostKey(route?.hostKeys ?? []);
@@ -120,8 +128,15 @@ async function findSurvivors(access: ServerAccess, declared: readonly HostEntry[
   const survivors = others.filter((_, i) => failures[i] === null);
   const unreachable = failures.flatMap((failure) => failure ?? []);
   let members: CandidateServer['members'] = [];
-  for (const survivor of survivors) if (members.length === 0) ({ members } = await inspectServer(access, survivor));
+  let workers = 0;
+  for (const survivor of survivors) {
+    if (members.length > 0) break;
+    const server = await inspectServer(access, survivor);
+    members = server.members;
+    if (server.role === 'worker') workers++;
+  }
   if (members.length > 0) return { survivors, unreachable: unreachable.map(({ id }) => id), members };
+  if (workers > 0 && workers === managers.length) throw refusal([describeUnsentExchange(access.cluster, name)]);
   const includeLost = others.length < managers.length;
   throw refusal([describeLostQuorum(access.cluster, name, { responding: survivors.length, unreachable, includeLost })]);
 }

@@ -15,6 +15,14 @@ export const REBUILD_ADVICE = 'rebuild the cluster: see docs/guides/disaster-rec
 const retirementAdvice = (name: string): string =>
   `To retire ${name} with its data, see ${GUIDE}#retire-a-running-server. To give it up, power it off and run this command again`;
 
+/** For a spec whose managers are all still workers, because its edit has not reached the swarm. */
+export const describeUnsentExchange = (cluster: string, name: string): string =>
+  `no manager of this spec has been promoted yet. If ${name} is running, run ${SKEP.push(cluster)}, and leave both servers on until ${SKEP.waitUntilReady(cluster)} has succeeded. If it is permanently lost, ${REBUILD_ADVICE}`;
+
+/** For a server that the controller is retiring. */
+export const describeRetiringManager = (cluster: string, name: string): string =>
+  `${name} has left the spec, but is still a running manager, so it is not lost. Leave it on until ${SKEP.waitUntilReady(cluster)} has succeeded. For the moves that remain, run ${SKEP.status(cluster)}`;
+
 /** Why no replacement can start: no other manager responds, or none of them has a quorum. */
 export function describeLostQuorum(
   cluster: string,

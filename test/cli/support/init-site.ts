@@ -39,6 +39,8 @@ interface FakeServer {
   isServing?: boolean;
   /** A release of the controller is installed there. */
   isInstalled?: boolean;
+  /** Its state in Raft. */
+  reachability?: 'reachable';
 }
 
 export const aBareServer = (n: number, over: Partial<FakeServer> = {}): FakeServer => ({
@@ -121,8 +123,8 @@ export async function anInitSite(managers: readonly string[], workers: readonly 
 
   const ofManager = () => [
     ...world.members.map(
-      ({ hostname, role, address, state, labels }) =>
-        `member=n-${hostname} ${hostname} ${role} 29.8.1 ${address} x86_64 ${state}  ${JSON.stringify(labels)}`,
+      ({ hostname, role, address, state, reachability = '', labels }) =>
+        `member=n-${hostname} ${hostname} ${role} 29.8.1 ${address} x86_64 ${state} ${reachability} ${JSON.stringify(labels)}`,
     ),
     ...Object.entries(world.constraints).map(
       ([name, Constraints]) => `service=${name} ${JSON.stringify({ Constraints })}`,
