@@ -52,7 +52,8 @@ export async function deploy(
         };
         const deployment = await runDeployment(request, paths, session, context).catch((error: unknown) => {
           const suggestion = operator.suggestion();
-          if (error instanceof CliError && suggestion) error.message += `\n${suggestion.afterRefusal}`;
+          // A refusal may end with lines to copy into a file.
+          if (error instanceof CliError && suggestion) error.message += `\n\n${suggestion.afterRefusal}`;
           throw error;
         });
         if (deployment.published)

@@ -245,7 +245,7 @@ describe('skep deploy refuses to build', () => {
       join(source, '.skep'),
     ];
     expect(await project.deploy('--yes', ...flags)).toBe(2);
-    const lines = project.output().split('.dockerignore:\n')[1] ?? '';
+    const [lines = ''] = /(?<=\.dockerignore:\n)(.+\n)+/.exec(project.output()) ?? [];
     expect(lines).toBe('/ops\n/.skep\n');
     appendFileSync(join(source, '.dockerignore'), lines);
     await project.deploy('--yes', ...flags);
