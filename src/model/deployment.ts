@@ -32,7 +32,7 @@ const serviceChangeSchema = z.object({
   isNew: flag,
   /** Omitted unless the image of an existing service changes. */
   image: optional(z.object({ from: z.string(), to: z.string() })),
-  /** True: the service has the image of the last release. Omitted by skep 0.12. */
+  /** True: the deployment leaves the service's image as it is. Omitted by skep 0.12. */
   keepsImage: flag,
   /** Set if the deployment lowers a long-running service to no replicas, or gives such a service replicas again. */
   scaling: optional(z.enum(['stop', 'start'])),

@@ -4,7 +4,7 @@ import type { DeploymentStatus } from '../../../../model/status/deployment-statu
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import { imageDifference, isSameImage, servicePairsOf } from '../diff/comparison.ts';
 import { endedWatchesOf, inheritedWatchesOf } from '../health/inherited-watches.ts';
-import { servingOf } from '../health/old-tasks.ts';
+import { runsOnlyOldTasks, servingOf } from '../health/old-tasks.ts';
 import { watchOf } from '../health/outages.ts';
 import { scalingOf } from '../health/stopped-services.ts';
 import { releasesOf } from '../rollback/release-list.ts';
@@ -58,11 +58,13 @@ function changesOf(stack: StackSituation, record: StackRecord | undefined): Depl
     if (live.labels[LABEL.deployed] === hash && previousRelease?.services[name] === hash) return [];
     const isOtherImage = image && live.image && !isSameImage(image, live.image);
     const serving = servingOf(declared, live, stack, record);
-    // An unfinished deployment may already have changed the image.
+    const hasReleasedImage =
+      previousRelease?.services[name] !== undefined && isSameImage(image, previousRelease.images?.[name]);
+    // An unfinished update has changed the service's image, although its old tasks may still serve.
+    const isUpdated = !live.updating && live.deployment?.stopped !== 'paused' && !runsOnlyOldTasks(live, stack);
     const keepsImage =
-      previousRelease?.services[name] !== undefined &&
-      isSameImage(image, previousRelease.images?.[name]) &&
-      imageDifference(declared, live, stack, previousRelease.verified[name]) === null;
+      (hasReleasedImage || isUpdated) &&
+      imageDifference(declared, live, stack, previousRelease?.verified[name]) === null;
     const change = {
       ...(isOtherImage && { image: { from: live.image, to: image } }),
       ...(keepsImage && ({ keepsImage } as const)),

@@ -29,8 +29,9 @@ const runsIn = ({ services, jobs, stopped = [] }: HealthyRelease, name: string):
   name in services && !jobs.includes(name) && !stopped.includes(name);
 
 /**
- * Whether a deployment of `declared` stops the service, or starts it again. The last release counts beside the live
- * service, because an unfinished deployment or an operator may already have scaled it.
+ * Whether a deployment of `declared` stops the service, or starts it again. For a start, the last release counts beside
+ * the live service, because an unfinished deployment may already have scaled it. A stop excuses errors, so only the
+ * deployment that removes the replicas counts as one.
  */
 export function scalingOf(declared: DesiredService, live: ServiceView, previous: HealthyRelease | undefined) {
   const { name, isOneShot, job } = declared;
@@ -39,7 +40,7 @@ export function scalingOf(declared: DesiredService, live: ServiceView, previous:
     return !declared.isLive && (live.replicas === 0 || previous?.stopped?.includes(name))
       ? ({ scaling: 'start' } as const)
       : {};
-  return live.replicas !== 0 || (previous && runsIn(previous, name)) ? ({ scaling: 'stop' } as const) : {};
+  return live.replicas !== 0 ? ({ scaling: 'stop' } as const) : {};
 }
 
 /** The services that the deployment stops, or starts again. */

@@ -104,6 +104,13 @@ describe('a deployment that stops a service', () => {
     expect(await shop.running()).toEqual(['web:1×1', 'worker:1×0']);
   });
 
+  it.each(['sick', 'fails'])('excuses no 502 of the release that corrects its other failure: %s', async (tag) => {
+    const shop = await aRoutedShop(APP);
+    await shop.deploy({ ...STOPPED, web: service(`web:${tag}`) }, 100_000);
+    await shop.deploy({ ...STOPPED, web: responding('web:3', 502) }, 170_000);
+    expect([await shop.running(), (await shop.wait()).code]).toEqual([['web:1×1', 'worker:1×0'], 1]);
+  });
+
   it('excuses no outage that begins after its watch', async () => {
     const shop = await aRoutedShop(APP);
     await shop.deploy({ ...APP, worker: service('worker:1', 0) }, 160_000);
@@ -175,6 +182,14 @@ describe('status 503', () => {
     expect(problemsOf(shop.status())[0]?.nextSteps).toMatchObject([{ command: undo }]);
     expect(await shop.operate(...undo.split(' ').slice(1))).toMatchObject({ code: 0 });
     expect(reasonsOf(shop)).not.toContain('SiteDown');
+  });
+
+  it('is no failure if the images are those that a failed release has left running', async () => {
+    const shop = await aRoutedShop(withJob('1', APP));
+    await shop.deploy(withJob('2', { web: service('web:2'), worker: service('worker:fails') }), 100_000);
+    expect(await shop.running()).toEqual(['web:2×1', 'worker:1×1']);
+    await shop.deploy(withJob('2', { ...APP, web: responding('web:2', 503) }), 90_000);
+    expect([shop.stack()?.state, shop.status().httpChecks?.[0]?.verdict]).toEqual(['Healthy', 'Maintenance']);
   });
 
   it('returns nothing once the new version has passed the check', async () => {
