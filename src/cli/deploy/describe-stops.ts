@@ -3,11 +3,13 @@ import { isDeclaredStopped } from '../../controller/plan/stacks/health/stopped-s
 import { servicesBehind } from '../../controller/plan/stacks/stack-plan.ts';
 import { shownUrlOf } from '../../model/cluster-spec/http-checks-schema.ts';
 import { composeKeyOf } from '../../model/compose-key.ts';
+import { withoutDigest } from '../../model/image-reference.ts';
 import { isDownOnPurpose } from '../../model/sites/http-check.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { observedServices } from '../../operations/deploy/observed-stack.ts';
+import { withdrawnImagesOf } from '../../operations/deploy/release/rollback-guard.ts';
 
 /** What `skep deploy` says about the services that a release stops with `replicas: 0`. Pure. */
 
@@ -29,6 +31,11 @@ export function describeStops({ stack, rendered: { desired }, status }: DeployPl
       : mayGoDown(url);
   });
   const sites = [...routes, ...(stack.httpChecks ?? []).map(({ url }) => mayGoDown(shownUrlOf(url)))];
+  const failed = withdrawnImagesOf(stack.name, status).flatMap(({ service, to = '' }) => {
+    const { image = '' } = desired.services.find(({ name }) => name === service) ?? {};
+    const isWithdrawn = image === to || image === withoutDigest(to) || withoutDigest(image) === to;
+    return isWithdrawn && stopped.includes(service) ? service : [];
+  });
   const { writer } = status?.status.controller ?? {};
   const outcome =
     writer !== undefined && isNewerMinor('0.13', writer)
@@ -38,6 +45,10 @@ export function describeStops({ stack, rendered: { desired }, status }: DeployPl
     `${keysOf(stopped)}: no replicas until a later release gives ${stopped.length === 1 ? 'it' : 'them'} some`,
     ...sites,
     ...(sites.length > 0 ? [outcome] : []),
+    ...failed.map(
+      (name) =>
+        `Warning: ${keysOf([name])} gets the image that skep withdrew, and skep cannot withdraw it again after a stop. Deploy the last healthy version instead, without --no-build.`,
+    ),
   ];
 }
 

@@ -4,12 +4,12 @@ import { withSites } from '../../controller/sites/routed-shop.ts';
 import { specOf } from '../support/compose-project.ts';
 import { aTeam, composeWith } from '../support/team.ts';
 
+const HTTPS = '  https: {acme: {email: ops@shop.test}}\n';
 const compose = (web = '') =>
   `${composeWith(1, web)}  nginx:\n    image: nginx:1\n    depends_on: [web]\n  admin:\n    image: admin:1\n`;
 
 async function aShop(writer = '0.13') {
-  const https = '  https: {acme: {email: ops@shop.test}}\n';
-  const team = await aTeam({ 'compose.yaml': compose(), 'clusters/demo.yaml': specOf('demo') + https });
+  const team = await aTeam({ 'compose.yaml': compose(), 'clusters/demo.yaml': specOf('demo') + HTTPS });
   team.sim.ports.writer = writer;
   withSites(team.sim);
   const routes = ['web', 'nginx', 'admin'].map((service) => `${service}.test=${service}:80`);
@@ -42,6 +42,34 @@ describe('skep deploy', () => {
   it('warns that an older controller may undo a stop', async () => {
     const release = await aShop('0.12');
     expect((await release('    deploy: {replicas: 0}\n')).output).toMatch(/skep 0\.12, .*may start web again/);
+  });
+
+  it('warns that a stop without a build installs a withdrawn image, which a build avoids', async () => {
+    const project = (code: number, replicas = 1) => ({
+      'compose.yaml': `${composeWith(code)}    depends_on: [migrate]
+    deploy: {replicas: ${replicas}, labels: {skep.backward-compatible: "true"}}
+  migrate: {image: "migrate:${code}", deploy: {mode: replicated-job, restart_policy: {condition: none}}}\n`,
+    });
+    const { ana, sim, reconcile } = await aTeam({ ...project(1), 'clusters/demo.yaml': specOf('demo') + HTTPS });
+    sim.ports.writer = '0.13';
+    const site = withSites(sim);
+    await ana.deploy({ routes: ['web.test=web:80'] });
+    await reconcile(10);
+    const web = () => sim.worlds.read(sim.cluster)?.swarms[0]?.services.find(({ name }) => name === 'shop_web');
+    const [healthyImage, { beforePass }] = [web()?.image, sim.hooks];
+    sim.hooks.beforePass = (...args) => {
+      site.status = web()?.image === healthyImage ? undefined : 500;
+      return beforePass?.(...args);
+    };
+    await ana.commit('Break the site', project(2));
+    expect((await ana.deploy()).output).toContain('skep withdrew the new version of shop_web');
+
+    await ana.commit('Revert, and stop the site', project(1, 0));
+    const declined = await ana.deploy({ buildMode: 'none', answers: ['n'] });
+    expect(declined.output).toMatch(/Warning: web gets the image that skep withdrew.*without --no-build/);
+    expect(await ana.deploy()).toMatchObject({ code: 0, output: expect.not.stringContaining('that skep withdrew') });
+    await ana.commit('Start the site', project(1));
+    expect([(await ana.deploy({ buildMode: 'none' })).code, web()?.image]).toEqual([0, healthyImage]);
   });
 
   it('exits with 1 for a maintenance page, and says that the release runs', async () => {

@@ -61,11 +61,15 @@ export function assertKeepsRollback(draft: DeployDraft): void {
   );
 }
 
+/** The services that have left a failed image, which is `to`. */
+export function withdrawnImagesOf(stack: string, status: Status): readonly ServiceStep[] {
+  const { cancelSteps = [] } = status?.status.stacks?.find(({ name }) => name === stack)?.rollback ?? {};
+  return cancelSteps.filter((step) => step.hasFailed && changesImage(step));
+}
+
 /** After a secret has changed, the controller could not withdraw the image again. Adding a missing secret is harmless. */
 function assertKeepsWithdrawal(draft: DeployDraft): void {
-  const { cancelSteps = [] } =
-    draft.status?.status.stacks?.find(({ name }) => name === draft.project.name)?.rollback ?? {};
-  const withdrawn = cancelSteps.filter((step) => step.hasFailed && changesImage(step)).map(({ service }) => service);
+  const withdrawn = withdrawnImagesOf(draft.project.name, draft.status).map(({ service }) => service);
   if (withdrawn.length > 0 && replacesSecret(draft))
     throw new CliError(
       `This run builds nothing, so it would bring back the withdrawn image of ${withdrawn.join(', ')}. It also replaces a secret, so skep could not withdraw that image again. Correct or revert the release, and run this command without --no-build.\nNothing was written.`,
