@@ -94,9 +94,12 @@ export async function planUninstall(
     ({ name, reason }) => `${reason}${isManager(name) ? ' (skep may still run there)' : ''}`,
   );
   const skip = `${SKEP.uninstall(cluster)} --skip-unreachable`;
-  const unreachableError = (): CliError =>
-    new CliError([...silent, `Nothing was changed. To continue without these servers: ${skip}`].join('\n'));
-  if (reached.length === 0) throw unreachableError();
+  const unreachableError = (advice: string): CliError =>
+    new CliError([...silent, `Nothing was changed. ${advice}`].join('\n'));
+  if (reached.length === 0)
+    throw unreachableError(
+      `No server responds, so nothing can be saved or removed. Restore SSH access, and run this command again. If the servers are permanently lost, no uninstallation is needed: to bring ${cluster} back, see docs/guides/disaster-recovery.md`,
+    );
   const copies = reached.filter(({ copy }) => copy !== null && (copy.config?.cluster ?? cluster) === cluster);
   const rootless = copies.filter(({ hasRoot }) => !hasRoot).map(({ name }) => name);
   if (rootless.length > 0)
@@ -131,7 +134,7 @@ export async function planUninstall(
         `Only if that manager is permanently lost, confirm the loss of those files: ${skip}`,
       ].join('\n'),
     );
-  if (!skipUnreachable && unreachable.length > 0) throw unreachableError();
+  if (!skipUnreachable && unreachable.length > 0) throw unreachableError(`To continue without these servers: ${skip}`);
   if (outside.inUse.length > 0 && !skipUnreachable)
     throw new CliError(
       `The managers also use ${outside.inUse.join(', ')}, which ${opened.located.file.shown} does not list. Nothing was changed. Update the spec. To continue without these servers: ${skip}`,

@@ -196,6 +196,15 @@ describe('skep uninstall', () => {
     ]);
   });
 
+  it.each([false, true])('advises no flag that cannot help if no server responds (given: %s)', async (isGiven) => {
+    const harness = await exchangeHarness();
+    await harness.declare(specWith({ s1: 'managers' }));
+    harness.managers.down = ['s1'];
+    const error = String(await plan(harness, isGiven).catch((thrown) => thrown));
+    expect(error).toContain('No server responds');
+    expect(error).not.toContain('--skip-unreachable');
+  });
+
   it('refuses while that copy is unreachable, unless the operator confirms the loss', async () => {
     const harness = await leaderlessHarness();
     harness.managers.down = ['s1'];
