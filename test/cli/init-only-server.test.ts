@@ -111,7 +111,7 @@ describe('skep init --replace for a running only manager', () => {
 
   it('prints what remains once the new server has joined, and first an upgrade and backups if they are needed', async () => {
     const site = await aShop(['s2']);
-    site.world.status = { volumes };
+    site.world.status = { volumes, nodes: [aNode('s1'), aNode('s2')] };
     site.world.version = '0.12.0';
     await editSpec(site, { backups: undefined });
     await expectRefusal(site, 'set pool: managers in that of s2', 'init s2 --replace s1');
@@ -121,6 +121,14 @@ describe('skep init --replace for a running only manager', () => {
         .match(/(?<=^ +)skep .*/gm)
         ?.slice(0, 3),
     ).toEqual([SKEP.install('prod'), SKEP.firstBackup('prod', 'REPOSITORY'), SKEP.move('prod', 'shop_db', 's2')]);
+  });
+
+  it('repeats the addition of the new server if that was interrupted after the edit of the spec', async () => {
+    const site = await aShop(['s2']);
+    site.world.status = { volumes, nodes: [aNode('s1')] };
+    await expectRefusal(site, 'bigger-server.md', 'init s2 --replace s1');
+    const commands = site.stderr.text().match(/(?<=^ +)skep .*/gm);
+    expect(commands?.slice(0, 2)).toEqual([SKEP.init('s2', 'prod'), SKEP.move('prod', 'shop_db', 's2')]);
   });
 
   it('names the edit of its SSH destination before the change of DNS, if that is the domain of a route', async () => {
@@ -266,6 +274,18 @@ describe('skep init --replace for a lost only manager', () => {
     onOld({ failure: 'no-answer' })(site);
     await site.type(REPLACE, 'yes');
     expect(site.world.changes).toEqual([CREATED(hostname)]);
+  });
+
+  it('does not advise removing the DNS record that a repeated run needs to check the lost server', async () => {
+    const site = await afterLoss();
+    await site.type(REPLACE, 'yes');
+    expect(site.stdout.text()).toContain('power s1 off at its provider');
+    expect(site.stdout.text()).not.toMatch(/remove .* DNS records/);
+    onOld({ failure: 'ssh-not-started' })(site);
+    await expectRefusal(site, 'If you have deleted the DNS record of s1, create it again');
+    onOld({ failure: 'no-answer' })(site);
+    await site.type(REPLACE, 'yes');
+    expect(site.world.changes).toEqual([CREATED()]);
   });
 
   it('is advised by a plain skep init after an interruption', async () => {

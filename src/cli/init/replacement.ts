@@ -83,10 +83,12 @@ export function powerOffWarning({ facts: { replacement } }: InitRun): string | n
   if (!replacement?.pending && !replacement?.rebuild) return null;
   const { name, pending, rebuild, destination } = replacement;
   const hasSameAddress = pending ? pending.newKey !== null : (rebuild?.lost?.ssh ?? destination) === destination;
+  // An only server's records have no other server to fall back on, and a repeated run may need them to check that it is off.
+  const andRemove = (records: string): string => (rebuild ? '' : `, and remove ${records}`);
   return printable(
     !hasSameAddress
-      ? `A server that does not respond may still be running and accepting writes. Before you confirm, power ${name} off at its provider, and remove its DNS records.`
-      : `The new server has the address of ${name}. Unless it is the same machine, power the old one off at its provider before you confirm, and remove the DNS records that still lead to it.`,
+      ? `A server that does not respond may still be running and accepting writes. Before you confirm, power ${name} off at its provider${andRemove('its DNS records')}.`
+      : `The new server has the address of ${name}. Unless it is the same machine, power the old one off at its provider before you confirm${andRemove('the DNS records that still lead to it')}.`,
   );
 }
 

@@ -42,6 +42,8 @@ export function describeExchange({ spec: document, file, old, destination, contr
   const cluster = metadata.name;
   const successor = spec.hosts?.machines.find(({ ssh }) => ssh === destination);
   const target = successor?.name ?? 'NEW';
+  // An interrupted `skep init` may have added only its entry.
+  const hasJoined = successor && (status?.nodes.some(({ name }) => name === target) ?? true);
   const used = (status?.volumes ?? []).filter(
     ({ node, state, users }) => node === old && users.length > 0 && (state === 'Bound' || state === 'Moving'),
   );
@@ -57,7 +59,10 @@ export function describeExchange({ spec: document, file, old, destination, contr
       `Upgrade the controller, which needs skep ${MIN_VERSION} for the handover:`,
       SKEP.install(cluster),
     ],
-    !successor && ['Add the new server. NEW stands for its host name below:', SKEP.init(destination, cluster)],
+    !hasJoined && [
+      successor ? `Finish adding ${target}:` : 'Add the new server. NEW stands for its host name below:',
+      SKEP.init(destination, cluster),
+    ],
     groups.length > 0 &&
       !spec.backups && ['Set up backups, through which the data moves:', SKEP.firstBackup(cluster, 'REPOSITORY')],
     services.length > 0 && [

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
 import { dirname, relative, resolve } from 'node:path';
 import { badInput, CliError } from '../../base/exit.ts';
 import { isSopsEncrypted } from '../../compose/sops.ts';
@@ -98,9 +99,13 @@ async function assertLost(only: OnlyManager, failure: UnreachableServer | null) 
   const hasOwnKey = kind === 'login-refused' && presented !== null && isPresented(entry.hostKey ?? presented);
   if (failure === null || hasOwnKey) throw await describeRunning(only, failure);
   const { why, cure } = describeUnreachableServers([failure], cluster.name);
+  const { host } = parseDestination(entry.ssh);
   if (kind !== 'no-answer' && kind !== 'host-key-changed')
     throw refusal([
       `there is no evidence that ${name} is off: ${why}. First ${cure}.`,
+      ...(kind === 'ssh-not-started' && isIP(host) === 0
+        ? [`If you have deleted the DNS record of ${host}, create it again, and run this command again.`]
+        : []),
       'If it is permanently lost, power it off at its provider, and run this command again. If it is off already, see docs/guides/disaster-recovery.md#rebuild-without---replace',
     ]);
   if (!isNewServer && entry.ssh === destination) throw refusal([`${destination}: ${failure.detail}`]);
