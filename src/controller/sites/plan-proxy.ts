@@ -154,8 +154,11 @@ export function networksOf({ services, networks }: ProxyState, service: string):
   return networks.filter(({ Id }) => live.Spec.TaskTemplate.Networks?.some(({ Target }) => Target === Id));
 }
 
-export const upstreamNetworksOf = (state: ProxyState, { upstream = '' }: CaddyRoute): readonly ProxyApiNetwork[] =>
-  networksOf(state, upstream.replace(/:\d+$/, '')) ?? [];
+/** Empty for a redirect. */
+const serviceOf = (route: CaddyRoute | undefined): string => route?.upstream?.replace(/:\d+$/, '') ?? '';
+
+export const upstreamNetworksOf = (state: ProxyState, route: CaddyRoute): readonly ProxyApiNetwork[] =>
+  networksOf(state, serviceOf(route)) ?? [];
 
 /** Whether the proxy shares a network with the route's service, in each version that a node may run. */
 export function canReach(state: ProxyState, route: CaddyRoute, now: number): boolean {
@@ -203,15 +206,19 @@ export function servedRoutesOf(
     return [{ ...(serving ?? declaredRouteOf(route)), secret: certificate, fingerprint: certificate.fingerprint }];
   }
   // The release that changes the service or the port may never run.
-  const proxied = routes.flatMap((route) =>
-    route.redirectTo === undefined
-      ? choose(route, networksOf(state, route.service) !== null && !route.isFrozen && !awaitsNetwork(route))
-      : [],
-  );
+  const runsRelease = (route: Route): boolean =>
+    networksOf(state, route.service) !== null && !route.isFrozen && !awaitsNetwork(route);
+  const proxied = routes.flatMap((route) => (route.redirectTo === undefined ? choose(route, runsRelease(route)) : []));
   const isProxied = (host: string): boolean => proxied.some((one) => routeNameOf(one) === host && one.upstream);
-  const redirects = routes.flatMap((route) =>
-    route.redirectTo === undefined ? [] : choose(route, isProxied(route.redirectTo)),
-  );
+  const redirects = routes.flatMap((route) => {
+    const { redirectTo, ...direct } = route;
+    if (redirectTo === undefined) return [];
+    const service = serviceOf(servingOf(route));
+    if (!service) return choose(route, isProxied(redirectTo));
+    // A working site redirects only to a host that works. That can take days, in which the site follows its releases.
+    if (isProxied(redirectTo)) return choose(route, runsRelease(direct));
+    return choose(direct, runsRelease(direct) && (service === route.service || networksOf(state, service) === null));
+  });
   return [...proxied, ...redirects].sort((a, b) => (routeNameOf(a) < routeNameOf(b) ? -1 : 1));
 }
 

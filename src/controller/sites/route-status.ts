@@ -131,7 +131,7 @@ function statusOf(route: RouteWork, facts: PassFacts): RouteStatus {
     const [current] = running;
     const kept = current && !isSwitched(current) && `it leads to ${targetOf(current)} until`;
     // The host to which it redirects may never get a certificate, which must not delay a deployment.
-    if (kept && redirectTo !== undefined && isSettled)
+    if (kept && redirectTo !== undefined && isSettled && !servedCertificateOf(state, redirectTo))
       return { ...names, state: 'Configured', because: `${kept} ${redirectTo} is served`, certificateExpiresAt };
     const because =
       kept && route.isFrozen

@@ -1,7 +1,7 @@
 import type { ClusterSpec } from '../cluster-spec/schema.ts';
 import { composeKeyOf } from '../compose-key.ts';
 import type { StackRecord } from '../stack-record.ts';
-import { routeNameOf } from './route.ts';
+import { type RouteAddress, routeNameOf } from './route.ts';
 
 type Records = Readonly<Record<string, StackRecord>>;
 
@@ -15,6 +15,12 @@ export const withdrawnVersionsOf = (records: Records = {}) =>
     }),
   );
 
+/** Where the route led in a release. A host that is newer than the release continues one that now redirects to it. */
+export const savedUpstreamOf = <T>(
+  saved: Readonly<Record<string, T>> | undefined,
+  route: RouteAddress & { readonly redirectFrom?: readonly string[] | undefined },
+): T | undefined => [routeNameOf(route), ...(route.redirectFrom ?? [])].map((name) => saved?.[name]).find(Boolean);
+
 /** The spec as the proxy must serve it. A rollback or a withdrawal restores a route's service and port, but none of its other fields. */
 export function withRestoredRoutes(cluster: ClusterSpec, records: Records = {}): ClusterSpec {
   const withdrawn = withdrawnVersionsOf(records);
@@ -24,11 +30,14 @@ export function withRestoredRoutes(cluster: ClusterSpec, records: Records = {}):
     const saved = [...releases, ...olderReleases].find(({ hash }) => hash === to)?.routes;
     if ((!saved && withdrawn.length === 0) || !stack.routes) return stack;
     const routes = stack.routes.map((route) => {
-      const rolledBack = saved?.[routeNameOf(route)];
+      const rolledBack = savedUpstreamOf(saved, route);
       const restored =
         rolledBack && (services?.includes(rolledBack.service) ?? true)
           ? rolledBack
-          : withdrawn.find(({ service }) => service === `${stack.name}_${route.service}`)?.routes?.[routeNameOf(route)];
+          : savedUpstreamOf(
+              withdrawn.find(({ service }) => service === `${stack.name}_${route.service}`)?.routes,
+              route,
+            );
       return restored ? { ...route, service: composeKeyOf(restored.service, stack.name), port: restored.port } : route;
     });
     return { ...stack, routes };

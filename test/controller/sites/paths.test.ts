@@ -92,6 +92,33 @@ describe('a redirect', () => {
     expect(targets()).toEqual({ 'shop.test': 'https://www.test/', 'www.test': 'shop_web:80' });
   });
 
+  it.each([{ port: 81 }, { service: 'app' }])(
+    'replaces a working site only once the release with %j runs',
+    async (change) => {
+      const { run, targets, lists } = aSite();
+      await run(routesOf(SHOP));
+      const routes = routesOf({ ...SHOP, ...change, host: 'www.test', redirectFrom: ['shop.test'] });
+      const statuses = await run(routes.map((route) => ({ ...route, isFrozen: true })));
+      expect([targets()['shop.test'], unreadyRouteOf(statuses)?.hasFailed]).toEqual(['shop_web:80', false]);
+      lists.services?.push({ ID: 'app', Spec: { Name: 'shop_app', TaskTemplate: { Networks: [{ Target: 'net' }] } } });
+      expect([unreadyRouteOf(await run(routes)), targets()['shop.test']]).toEqual([undefined, 'https://www.test/']);
+    },
+  );
+
+  it.each([
+    [{ port: 81 }, 'shop_web', 'shop_web:81'],
+    [{ service: 'app' }, 'shop_app', 'shop_app:80'],
+  ])(
+    'keeps the site working after a release with %j while its target has no certificate',
+    async (change, Name, target) => {
+      const { run, targets, serviceNamed } = aSite();
+      await run(routesOf(SHOP));
+      Object.assign(serviceNamed('shop_web')?.Spec ?? {}, { Name });
+      const routes = routesOf({ ...SHOP, ...change, host: 'www.test', redirectFrom: ['shop.test'] });
+      expect([unreadyRouteOf(await run(routes, withoutWww)), targets()]).toEqual([undefined, { 'shop.test': target }]);
+    },
+  );
+
   it('forms no loop while its two names are swapped during a release', async () => {
     const { run, targets } = aSite();
     await run(routesOf(WITH_WWW));

@@ -45,6 +45,20 @@ it('a rollback returns the port of one path, and leaves the other routes of its 
   expect(withRestoredRoutes(spec as ClusterSpec, deployments).spec.stacks?.[0]?.routes).toEqual(withApiAt(3000).routes);
 });
 
+it('a rollback gives a new host the port of the host that now redirects to it', async () => {
+  const cluster = await aReleaseCluster(routeTo(8080));
+  await cluster.deploy(app('1'));
+  const routes = [{ host: 'www.test', service: 'web', port: 3000, redirectFrom: ['shop.test'] }];
+  const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', routes }];
+  cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
+  await cluster.deploy(app('2'), 24_000);
+  const { stderr } = await cluster.operate('rollback', 'demo');
+  expect([stderr, servedPortOf(cluster)]).toEqual([
+    expect.stringContaining('route www.test: shop_web:3000 → shop_web:8080'),
+    8080,
+  ]);
+});
+
 /** The volume of `api` may hold a database that `web` migrates. */
 const COMPATIBLE = { deploy: { labels: { 'skep.backward-compatible': 'true' } } };
 
