@@ -16,6 +16,8 @@ import { interruptionError } from '../swarm/run-docker.ts';
 export const SEARCH_INTERVAL_MS = 2_000;
 /** Each read of the status may ask a manager. */
 const STATUS_INTERVAL_MS = 30_000;
+/** The status has no restart policy, so only time shows that a failed task gets no successor. Docker's default delay is 5 s. */
+const MAX_RESTART_WAIT_MS = 60_000;
 
 export interface Following {
   readonly selector: TaskSelector;
@@ -81,7 +83,8 @@ export async function followNewTasks(
       const isRunning = containers.some(({ state }) => state === 'running');
       // Docker closes the log of a container shortly before it lists that container as exited.
       if (isRunning && idleSearches === 1) continue;
-      const end = isRunning ? 'still runs, but Docker has closed its log' : whyNoTaskStarts(selector, file);
+      const idleMs = idleSearches * SEARCH_INTERVAL_MS;
+      const end = isRunning ? 'still runs, but Docker has closed its log' : whyNoTaskStarts(selector, file, idleMs);
       if (end !== null) return report(`${selector.task} ${end}.`);
       if (idleSearches === 1) report(`No task of ${selector.task} is running. Waiting for a new one.`);
     }
@@ -109,10 +112,16 @@ async function listStarted(selector: TaskSelector, connection: OpenCluster, cont
 }
 
 /** Completes a sentence about the service. Null if it should have a task, or if the status does not show that. */
-function whyNoTaskStarts(selector: TaskSelector, { status: { services } }: StatusFile): string | null {
+function whyNoTaskStarts(selector: TaskSelector, { status }: StatusFile, idleMs: number): string | null {
+  const { services, stacks = [] } = status;
   if (!services) return null;
   const service = services.find(({ name }) => name === serviceOf(selector));
   if (!service) return 'was removed';
   // The status does not count a replica that has finished.
-  return service.job || service.declared === 0 ? 'has finished, or has no replicas' : null;
+  if (service.job || service.declared === 0) return 'has finished, or has no replicas';
+  const isDeploying = stacks.some(({ name, state }) => name === service.stack && state === 'Deploying');
+  const hasFailed = service.cause !== undefined && service.running === 0 && service.update !== 'updating';
+  return hasFailed && !isDeploying && idleMs >= MAX_RESTART_WAIT_MS
+    ? 'has failed, and no new task has started for a minute'
+    : null;
 }

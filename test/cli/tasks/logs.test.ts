@@ -150,6 +150,16 @@ describe('skep logs --follow', () => {
     await harness.clientRuns('exit 0');
     expect(await harness.run('logs', 'demo', 'shop_web', '--follow')).toBe(0);
   });
+
+  it('ends for a script that has failed, which Docker does not restart', async () => {
+    const harness = await aCluster({ w1: [exited('shop_web.1.a', 1)] });
+    const cause = { reason: 'Crashed', message: 'exited with 1', nextStep: 'read its log' } as const;
+    const services = [{ name: 'shop_web', running: 0, declared: 1, cause }];
+    await putStatus(harness.dir, aStatus('demo', { nodes: [aNode('w1')], services }));
+    await harness.clientRuns('exit 0');
+    expect(await harness.run('logs', 'demo', 'shop_web', '--follow')).toBe(0);
+    expect(harness.stderr.text()).toContain('shop_web has failed, and no new task has started');
+  });
 });
 
 describe('skep logs with a time range', () => {
