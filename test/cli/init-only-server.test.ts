@@ -252,6 +252,16 @@ describe('skep init --replace for a lost only manager', () => {
     );
   });
 
+  it('counts a volume at the path of a cache as data if it does not hold only plain files', async () => {
+    const site = await afterLoss();
+    const web = (key: string) => `  ${key}: {image: web, volumes: ["${key}:/var/cache/web"]}\n`;
+    await put(site.dir, 'clusters/blog.yaml', `services:\n${web('a')}${web('b')}volumes: {a: {}, b: {}}\n`);
+    const blog = { name: 'blog', format: 'Compose', compose: ['blog.yaml'], plainFiles: { b: false } };
+    await editSpec(site, { stacks: [blog], backups: undefined });
+    await site.type(REPLACE, 'no');
+    expect(site.output()).toContain('start empty: blog_b\n');
+  });
+
   it("exchanges only the entry, sets the lost swarm's files aside, and creates a swarm with the spec's options", async () => {
     const site = await afterLoss();
     const stale = ['.skep/hosts/prod.json', '.skep/mirrored/prod', '.skep/pushed/prod.release', 'status/prod.json'];

@@ -7,6 +7,7 @@ import { type ReadProject, readProject } from '../../compose/read-project.ts';
 import { serviceFactsOf } from '../../compose/service-data.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { backsUp, userOf } from '../../model/data/data-users.ts';
+import { withNonPlainData } from '../../model/data/non-plain-data.ts';
 import type { Paths } from '../../model/paths.ts';
 import { isShippedImage } from '../../model/shipped-images.ts';
 import { isReleased } from '../../model/stack-source.ts';
@@ -51,7 +52,7 @@ export async function remainingStacksOf(
       needsDeploy: isReleased(stack) || Object.values(stack.built ?? {}).some(isShippedImage),
       secrets,
       startingEmpty: isReadable
-        ? withoutBackupInFiles(stack.name, project, Boolean(backups))
+        ? withoutBackupInFiles(stack, project, Boolean(backups))
         : withoutBackupInStatus(stack.name, lastStatus),
       isDependent: stack.after.length > 0,
     };
@@ -83,8 +84,10 @@ async function readCheckout(stack: StackDeclaration, located: LocatedSpec, conte
   return { project, secrets: files.filter((path) => !tracked.includes(path)) };
 }
 
-function withoutBackupInFiles(stack: string, { file }: ReadProject, hasBackups: boolean): readonly string[] {
-  const users = Object.keys(file.services).map((key) => userOf(serviceFactsOf(stack, key, file)));
+function withoutBackupInFiles(stack: StackDeclaration, { file }: ReadProject, hasBackups: boolean): readonly string[] {
+  const users = Object.keys(file.services).map((key) =>
+    userOf(withNonPlainData(serviceFactsOf(stack.name, key, file), stack)),
+  );
   const isBackedUp = (source: string): boolean => hasBackups && users.some((user) => backsUp(user, source));
   return users
     .filter(({ writes, remote, kinds }) =>
