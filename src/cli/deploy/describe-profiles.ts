@@ -9,7 +9,7 @@ import { nameList } from '../../report/words.ts';
 
 /** What the plan of `skep deploy` says about the entry's profiles, and the scripts that only they enable. Pure. */
 export function describeProfiles(plan: DeployPlan, preview: StackPreview | null): readonly string[] {
-  const { request, stack, project, rendered } = plan;
+  const { request, stack, project, rendered, loaded } = plan;
   const { profiles } = stack;
   if (!profiles)
     return project.existing?.profiles
@@ -33,6 +33,12 @@ export function describeProfiles(plan: DeployPlan, preview: StackPreview | null)
     (profile) => profile !== '*' && !scripts.some((one) => one.profiles.includes(profile)),
   );
   const keys = Object.keys(rendered.file.services).filter((key) => !scripts.some((one) => one.key === key));
+  const enabled = remaining.length > 0 ? remaining : defaultProfilesOf(loaded);
+  const removed = keys.filter((key) => {
+    const { profiles: own = [] } = loaded.services.get(key)?.value ?? {};
+    return own.length > 0 && !enabled.some((profile) => profile === '*' || own.includes(profile));
+  });
+  const sideEffect = removed.length > 0 ? `, which also removes ${nameList(removed)}` : '';
   const imageOf = (key = '') => rendered.file.services[key]?.image;
   const host =
     keys.find((key) => imageOf(key) === imageOf(scripts[0]?.key)) ??
@@ -41,7 +47,7 @@ export function describeProfiles(plan: DeployPlan, preview: StackPreview | null)
   return [
     isGiven ? stays : `The entry still has the profile ${nameList(profiles)} from an earlier --profile.`,
     ...lines,
-    `To stop that, deploy with ${flags(remaining)}. To run a command only once, use: ${exec}`,
+    `To stop that, deploy with ${flags(remaining)}${sideEffect}. To run a command only once, use: ${exec}`,
   ];
 }
 

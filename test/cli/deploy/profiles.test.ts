@@ -35,6 +35,14 @@ describe('skep deploy --profile', () => {
     expect(team.stack()?.services?.map(({ name }) => name)).toEqual(['shop_web']);
   });
 
+  it('names the long-running services that its advice would remove too', async () => {
+    const admin = '  admin: {image: "admin:1", restart: always, profiles: [tools]}\n';
+    const { ana } = await aReleasedTeam({ 'compose.yaml': project(0)['compose.yaml'] + admin });
+    const { output } = await ana.deploy({ profiles: ['tools', 'mail'] });
+    expect(output).toContain('deploy with --profile mail, which also removes admin.');
+    expect((await ana.deploy({ profiles: ['mail'] })).output).toContain('remove admin');
+  });
+
   it('deletes a committed field from the file, and retains its comments', async () => {
     const team = await aReleasedTeam(project(0));
     const before = team.ana.read('clusters/demo.yaml');
