@@ -40,7 +40,7 @@ export function describeStops({ stack, rendered: { desired }, status }: DeployPl
   const outcome =
     writer !== undefined && isNewerMinor('0.13', writer)
       ? `Warning: the controller runs skep ${writer}, which takes a site that is down for a failed release, and may start ${keysOf(stopped)} again. Upgrade it first.`
-      : 'The statuses 502 to 504 do not fail this release, whatever causes them.';
+      : 'Neither the statuses 502 to 504 nor a missing response fail this release, whatever causes them.';
   return [
     `${keysOf(stopped)}: no replicas until a later release gives ${stopped.length === 1 ? 'it' : 'them'} some`,
     ...sites,

@@ -30,7 +30,7 @@ describe('skep deploy', () => {
       'https://web.test/ goes down, because web stops',
       'https://nginx.test/ may go down, because nginx depends on web',
       'https://admin.test/ goes down if it needs web',
-      'The statuses 502 to 504 do not fail this release',
+      'Neither the statuses 502 to 504 nor a missing response fail this release',
       'https://web.test/ is down',
     ])
       expect(stop.output).toContain(line);
