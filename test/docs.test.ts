@@ -164,7 +164,14 @@ describe('docs/reference/status.md', () => {
 });
 
 /** Flags of other programs that the pages speak of. */
-const FOREIGN_FLAGS: readonly string[] = ['--update', '--plant', '--record', '--project'];
+const FOREIGN_FLAGS: readonly string[] = [
+  '--update',
+  '--plant',
+  '--record',
+  '--project',
+  '--max-opt',
+  '--optimize-for-size',
+];
 
 const STATUS_FIELDS = new Set([
   ...Object.keys(statusFileSchema.shape.metadata.shape).map((key) => `metadata.${key}`),
