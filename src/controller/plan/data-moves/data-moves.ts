@@ -207,7 +207,8 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
   if (!desired.spec.spec.backups) return blockedBy(['the cluster has no spec.backups', ...obstacles]);
   if (obstacles.length > 0) return blockedBy(obstacles);
   if (groups.length === 0) return blockedBy([reasonMovedDataStays(node, situation)]);
-  if (!isNext || !(turn.isTurn || destination)) return {};
+  const services = servicesOfGroups(groups, swarm);
+  if (!isNext || !(turn.isTurn || destination)) return pinInAdvance(source, services, turn, situation);
   if (!destination && hasDataSurge(snapshot, situation))
     return blockedBy([`pool ${pool.name} already exceeds its count, and has no up-to-date node without data`]);
 
@@ -217,7 +218,6 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
     return { isBlocked: true, holds: [gate.hold], ...(!isWished && { failure: gate.hold.why }) };
   }
   if (!gate.open) return { waits: gate.wait ? [gate.wait] : [] };
-  const services = servicesOfGroups(groups, swarm);
   const problems = [
     ...healthProblemsOf(node, services, situation),
     ...protectionProblemsOf(node, destination, situation),
@@ -247,6 +247,22 @@ const pinSteps = (node: Node, services: readonly ServiceView[]): readonly Step[]
       to: { home: hostnameOf(node) },
       why: 'it must stay with its data until that moves to a new node',
     }));
+
+/** Pins the services of a source that waits for its turn, because the nodes that go first get new, empty nodes too. */
+function pinInAdvance(
+  { node, snapshot }: Source,
+  services: readonly ServiceView[],
+  turn: Turn,
+  situation: LiveSituation,
+): Decision {
+  const steps = pinSteps(node, services);
+  const mayPin =
+    steps.length > 0 &&
+    turn.gateFor(snapshot).open &&
+    healthProblemsOf(node, services, situation).length === 0 &&
+    urgentWork(services, situation) === null;
+  return mayPin ? { steps } : {};
+}
 
 /** Launches and admits the destination, and then starts the move of the next group. */
 function proceed({ node, snapshot: { pool }, destination }: Source, situation: LiveSituation): Decision {
