@@ -6,7 +6,7 @@ import { type Advice, clearedBy, commandStep, losingData, prefixed, safestFirst 
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { InfrastructureView, LeftDisk, Machine } from '../../../model/observed.ts';
-import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { AWAITING_RESTORE, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import { isDiscarded, type LocalDataItem } from '../../../model/swarm/local-data-item.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
@@ -68,15 +68,15 @@ export function localDataAdvice(
   moves: readonly Advice[] = [],
 ): Pick<Hold, 'release' | 'nextSteps'> {
   const protectedData = protectedDataOn(machine, member, swarm?.services ?? [], swarm);
-  // The label on a service that now runs elsewhere would also take the protection from its live data.
-  const services = [...new Set(protectedData.flatMap(({ service }) => service ?? []))].filter(
-    (name) => !runsOnlyElsewhere(name, member, swarm),
-  );
+  const users = [...new Set(protectedData.flatMap(({ service }) => service ?? []))];
+  // The label on a service that now runs elsewhere, or the setting on the pool, would also unprotect its live data.
+  const services = users.filter((name) => !runsOnlyElsewhere(name, member, swarm));
+  const mayDiscardPool = machine.pool !== MANAGERS && services.length === users.length;
   const listed = services.slice(0, MAX_LISTED_ITEMS);
   const discards = [
     ...(member ? [commandStep(DELETION, REMEDIATION_COMMANDS.discardNodeData(cluster, member.hostname))] : []),
     ...listed.map((service) => commandStep(DELETION, REMEDIATION_COMMANDS.discardServiceData(cluster, service))),
-    ...(machine.pool === MANAGERS ? [] : [`${DELETION}set localData: Discard on pool ${machine.pool}`]),
+    ...(mayDiscardPool ? [`${DELETION}set localData: Discard on pool ${machine.pool}`] : []),
   ];
   const ofInstance = instanceRemedy(machine);
   const or = ofInstance ? 'or ' : '';
@@ -141,18 +141,20 @@ function hasLiveDataBesideLeftovers(
   return data.some(isDisplaced) || (data.some(isLeftover) && !data.every(isLeftover));
 }
 
-/** Whether the named service has running tasks, and none of them is on this member. */
+/** Whether none of the named service's running tasks is on this member. Without any, whether it is pinned to another node. */
 function runsOnlyElsewhere(
   name: string,
   member: Member | null,
   swarm: Pick<SwarmView, 'services' | 'tasks'> | null,
 ): boolean {
-  const id = swarm?.services.find((service) => service.name === name)?.id;
+  const service = swarm?.services.find((candidate) => candidate.name === name);
   const running =
     swarm?.tasks.filter(
-      ({ serviceId, desired, state }) => serviceId === id && desired === 'running' && state === 'running',
+      ({ serviceId, desired, state }) => serviceId === service?.id && desired === 'running' && state === 'running',
     ) ?? [];
-  return running.length > 0 && running.every(({ nodeId }) => nodeId !== member?.id);
+  if (running.length > 0) return running.every(({ nodeId }) => nodeId !== member?.id);
+  const pin = service && member && pinnedNodeFromConstraints(service);
+  return typeof pin === 'string' && pin !== AWAITING_RESTORE && pin !== member?.hostname;
 }
 
 /**

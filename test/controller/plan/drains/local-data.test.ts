@@ -132,9 +132,9 @@ describe('the remediation for a local data hold', () => {
       `${copy}; ${discard}: ${node}; ${discard}: ${pool}`,
     ],
     [
-      'names no service that now runs on another node, where the label would expose its live data',
+      'names neither the pool nor a service that now runs on another node, which would expose its live data',
       { localData: [volume('pg')], on: 'b', intent: 'replace' },
-      `${copy}; ${discard}: ${node}; ${discard}: ${pool}`,
+      `${copy}; ${discard}: ${node}`,
     ],
     [
       'is for the node to respond when its data is unknown',
