@@ -143,7 +143,7 @@ export const emptySteps = (cluster: string, backup: ServiceBackup): readonly str
 ];
 
 /**
- * Points out the files on the source of an unverified move, or the final snapshot of a canceled one, which a restore or an
+ * Points out the files on the source of an unverified move, or the final snapshot that a move has left, which a restore or an
  * empty start would not use.
  * @param backupAt when the chosen backup started, in ms since the epoch
  */
@@ -153,11 +153,12 @@ export function moveSourceSteps(
   backupAt?: number,
 ): readonly string[] {
   const { move } = status;
-  if (move?.keptSnapshot && [move.service, ...(move.with ?? [])].includes(service))
-    return [
-      `The snapshot ${move.keptSnapshot} of the canceled move has later writes of ${service} than any backup, and the next pruning removes it. To save it with restic first, answer no (docs/guides/moves.md#if-the-source-fails)`,
-    ];
   const source = latestSourceOf(service, moveSourcesIn(status.volumes));
+  const hasSameWrites = move?.state === 'Moved' && source?.node === move.from;
+  if (move?.keptSnapshot && !hasSameWrites && [move.service, ...(move.with ?? [])].includes(service))
+    return [
+      `The snapshot ${move.keptSnapshot} of the last move has later writes of ${service} than any backup, and the next pruning removes it. To save it with restic first, answer no (docs/guides/moves.md#if-the-source-fails)`,
+    ];
   if (!source) return [];
   const keep = `Leave the files that the move of ${service} set aside on ${source.node}`;
   const command = SKEP.returnToSource(metadata.name, service, source.node);

@@ -271,19 +271,20 @@ function dataNodeNotice(
   machines?: Machines,
 ): Notice {
   const isGone = machines !== undefined && isDestroyed(node, machines.infrastructure, machines.record.spec);
+  const source = machines && latestSourceOf(service, moveSourcesOf(swarm, machines));
   return {
     kind: 'DataNodeLost',
     subject: serviceSubject(service),
     what: `the data of ${service} is on ${node}, which is down or has left the swarm`,
     ...remediedBy(
       !isGone && (keptDiskAdvice(machines?.infrastructure.keptDisks, node) ?? `bring ${node} back`),
-      keptSnapshotAdvice(service, machines?.record.backups?.move),
+      keptSnapshotAdvice(service, machines?.record.backups, source),
       ...recoverySteps(
         isGone ? sinceDestroyed(node) : 'if that node is permanently lost',
         cluster,
         service,
         backupAt === undefined ? undefined : { node, at: backupAt },
-        machines && latestSourceOf(service, moveSourcesOf(swarm, machines)),
+        source,
       ),
     ),
   };

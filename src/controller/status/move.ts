@@ -16,8 +16,8 @@ const FINISHED_MOVE_VISIBLE_MS = 24 * 3_600_000;
 /** The status of the current or latest move. */
 export function moveOf({ record, observed }: StatusInput): Pick<ClusterStatus, 'move'> {
   const move = record?.backups?.move;
-  if (!record || !move) return {};
-  const keptSnapshot = keptSnapshotOf(move);
+  if (!record?.backups || !move) return {};
+  const keptSnapshot = keptSnapshotOf(record.backups);
   if (move.phase === 'over' && observed.now - move.since > FINISHED_MOVE_VISIBLE_MS && !keptSnapshot) return {};
   const { service, others, from, to, asked, awayMs } = move;
   const downtime = awayMs === undefined ? {} : { awaySeconds: Math.round(awayMs / 1_000) };

@@ -1,5 +1,6 @@
 import { SKEP } from '../commands.ts';
-import { type Move, servicesInMove } from '../data/move.ts';
+import { type BackupsRecord, lastGoodOf } from '../data/backups.ts';
+import { servicesInMove } from '../data/move.ts';
 import type { MoveSource } from '../data/move-source.ts';
 import { type Advice, commandStep, losingData, type NextStep } from '../diagnosis.ts';
 import { formatUtcTime } from '../iso-time.ts';
@@ -53,14 +54,35 @@ export function recoverySteps(
   ];
 }
 
-/** The final snapshot of a canceled move, until its services run again. It is later than any backup. */
-export const keptSnapshotOf = ({ keptSnapshot, awayMs }: Move): string | undefined =>
-  awayMs === undefined ? keptSnapshot : undefined;
+type MoveRecord = Pick<BackupsRecord, 'move' | 'services'>;
 
-/** Precedes the restore of a backup for a service whose node is lost, if a canceled move has left a later copy. */
-export function keptSnapshotAdvice(service: string, move: Move | undefined): Advice {
-  const snapshot = move && servicesInMove(move).includes(service) && keptSnapshotOf(move);
-  if (!snapshot) return false;
+/**
+ * The final snapshot of the last move, while it is later than any backup. That of a canceled move counts until its services
+ * run again. A move that could not set its source's files aside leaves it too, and it counts until a backup or a restore.
+ */
+export function keptSnapshotOf({ move, services }: MoveRecord): string | undefined {
+  if (move?.phase !== 'over') return undefined;
+  const { why, trouble, keptSnapshot, awayMs, finalVersion, copied, stoppedAt = 0 } = move;
+  if (why !== undefined) return awayMs === undefined ? keptSnapshot : undefined;
+  const isSuperseded = servicesInMove(move).some((name) => {
+    const entry = services[name];
+    return entry && Math.max(lastGoodOf(entry)?.at ?? 0, entry.swappedAt ?? 0) > stoppedAt;
+  });
+  return trouble !== undefined && finalVersion !== undefined && !isSuperseded ? copied?.id : undefined;
+}
+
+/**
+ * Precedes the restore of a backup for a service whose node is lost, if a move has left a later copy.
+ * @param source the files to which the service can return. Those of a finished move have the same writes
+ */
+export function keptSnapshotAdvice(
+  service: string,
+  record: MoveRecord | undefined,
+  source: MoveSource | undefined,
+): Advice {
+  const move = record?.move;
+  const snapshot = move && servicesInMove(move).includes(service) && keptSnapshotOf(record);
+  if (!snapshot || (move.why === undefined && source?.node === move.from)) return false;
   return `before you restore a backup, save the snapshot ${snapshot} with restic (docs/guides/moves.md#if-the-source-fails): it has all writes up to ${formatUtcTime(move.stoppedAt ?? move.since)}`;
 }
 

@@ -63,7 +63,7 @@ const move = z.strictObject({
     .string()
     .optional()
     .describe(
-      'The final snapshot of a move that was canceled without its source; present until the service runs again',
+      'The final snapshot of a move whose source failed; present until the service runs again after a cancellation, and otherwise until its next backup or restore',
     ),
 });
 

@@ -117,6 +117,8 @@ export function verificationReport(
     machine: node.machine.id,
     why: `the move of ${service} from ${from}${to && ` to ${to}`} is not verified: ${shortfall.why}`,
     ...clearedBy(
+      // skep handles no restore request without `spec.backups`, and so no return.
+      backupsAdvice(situation),
       ...remediesOf(verification, situation),
       aside
         ? commandStep(
@@ -148,7 +150,6 @@ function remediesOf(
   }
   const { lacksBackup } = shortfall ?? {};
   return [
-    backupsAdvice(situation),
     commandStep(
       'find and fix the cause: ',
       lacksBackup ? SKEP.listBackups(cluster, lacksBackup) : SKEP.explain(cluster, service),

@@ -13,12 +13,12 @@ import { createCliBeside, said } from '../../../cli/support/cli-with-controller.
 import { app, HOME, labelled, postgres } from '../data/data-cluster.ts';
 import { aShop, DATABASE, FILES } from './shop.ts';
 
-/** Nodes and work that fail during a rollout with `moveData`, in a simulated cluster with one worker. */
+/** Nodes and work that fail during a rollout with `moveData`, in a simulated cluster that has one worker by default. */
 
 const MINUTE = 60_000;
 
-async function aRollout(services: object = DATABASE, spec: object = {}) {
-  const shop = await aShop(services, 1);
+async function aRollout(services: object = DATABASE, spec: object = {}, workers = 1) {
+  const shop = await aShop(services, workers);
   const { sim } = shop;
   const world = () => sim.worlds.read(sim.cluster);
   const data = sim.provider.data as ServiceData;
@@ -145,6 +145,51 @@ describe('a source that fails after the final copy', () => {
     expect([shop.move()?.keptSnapshot, shop.snapshots()]).toEqual([snapshot, expect.arrayContaining([snapshot])]);
   });
 
+  it('names the snapshot of a finished move whose destination is lost before its first backup', async () => {
+    const shop = await aRollout();
+    const { acts, cluster } = shop.sim;
+    shop.start();
+    await shop.untilPhase('last-bring');
+    const snapshot = shop.move()?.copied?.id ?? '';
+    const destination = shop.destination();
+    await acts.removeMachine(cluster, shop.source);
+    await shop.untilPhase('aside');
+    await acts.removeMachine(cluster, destination);
+    await shop.wait(4 * MINUTE);
+    expect(shop.snapshots()).toContain(snapshot);
+    const down = problemsOf(shop.status()).filter(({ reason }) => ['ServiceDown', 'StackDegraded'].includes(reason));
+    expect(down.map(({ nextSteps }) => nextSteps?.[0]?.text.includes(snapshot))).toEqual([true, true]);
+    const cli = await createCliBeside(shop.sim, { answer: 'no' });
+    await cli.run('restore', 'demo', '--lost-node', destination);
+    expect(said(cli).replace(/\s+/g, ' ')).toContain(`The snapshot ${snapshot}`);
+  });
+
+  it('no longer names that snapshot once the destination has a backup', async () => {
+    const shop = await aRollout();
+    shop.start();
+    await shop.untilPhase('last-bring');
+    await shop.sim.acts.removeMachine(shop.sim.cluster, shop.source);
+    await shop.until(() => shop.status().move?.keptSnapshot);
+    await shop.wait(2 * MINUTE);
+    expect(shop.status().move).not.toHaveProperty('keptSnapshot');
+  });
+
+  it.each(['second', 'data-never-starts'])(
+    'is held without a step that discards the data on the destination, on the machine %s',
+    async (machine) => {
+      const shop = await aRollout();
+      shop.start(machine);
+      await shop.untilPhase('last-bring');
+      await shop.sim.acts.stopMachine(shop.sim.cluster, shop.source);
+      await shop.untilPhase('over');
+      const hold = () => shop.status().holds.find(({ reason }) => reason === 'LocalDataHeld');
+      await shop.until(hold);
+      expect(hold()?.nextSteps?.filter(({ losesData }) => losesData)).toMatchObject([
+        { command: expect.stringContaining(`node update --label-add skep.data=discard ${shop.source}`) },
+      ]);
+    },
+  );
+
   it('is not assumed: with a healthy source, a cancellation removes the snapshot and the new node', async () => {
     const shop = await aRollout();
     shop.start();
@@ -172,6 +217,23 @@ describe('the services of a source', () => {
     expect(shop.pin()).toBe(shop.source);
     await shop.untilReady();
     expect(shop.moved().sort()).toEqual(['shop_rows', 'shop_uploads']);
+  });
+
+  it.each([
+    ['a node with data', { ...DATABASE, other: postgres('more') }, ['shop_db', 'shop_other']],
+    ['a node without data', DATABASE, ['shop_db']],
+  ])('are pinned before the new node is launched for %s that goes first', async (_, services, names) => {
+    const shop = await aRollout(services, {}, 2);
+    const tasks = () => names.flatMap(shop.tasksOf).map(({ id }) => id);
+    const before = tasks();
+    shop.start();
+    await shop.until(shop.destination);
+    expect([names.map((name) => shop.first.includes(shop.pin(name) ?? '')), tasks()]).toEqual([
+      names.map(() => true),
+      before,
+    ]);
+    await shop.untilReady();
+    expect(shop.moved()).toHaveLength(names.length);
   });
 
   it('are not pinned on a node that is blocked', async () => {

@@ -148,6 +148,19 @@ describe('a destination that is destroyed before its first backup', () => {
     );
   });
 
+  it('is replaced by those files once spec.backups is back, which the hold asks for', async () => {
+    const shop = await afterSwitch();
+    await shop.destroy();
+    shop.commit('second', {}, { backups: undefined });
+    await shop.untilDown();
+    const steps = shop.hold()?.nextSteps ?? [];
+    expect(steps[0]?.command).toBe(SKEP.firstBackup('demo', 'REPOSITORY'));
+    shop.commit('second');
+    await shop.wait(10_000);
+    await runAdvice(steps, shop.back, shop.type);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+  });
+
   it('returns all volumes and services of the move, whichever of them is named', async () => {
     const web = {
       ...app('uploads', labelled(FILES)),

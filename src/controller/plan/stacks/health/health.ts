@@ -166,7 +166,7 @@ function describePinnedWait(
   );
   const backup = entry?.good && { node: pinnedNode, at: entry.good.at };
   const recovery = recoverySteps(ifLost, record.cluster, name, backup, source);
-  const finalCopy = keptSnapshotAdvice(name, record.backups?.move);
+  const finalCopy = keptSnapshotAdvice(name, record.backups, source);
   if (recovery.length > 0) return diagnosed(waiting, withoutLoss, finalCopy, ...recovery);
   return diagnosed(
     waiting,
