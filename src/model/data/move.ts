@@ -72,6 +72,10 @@ export const servicesInMove = ({ service, others = {} }: Pick<Move, 'service' | 
   ...Object.keys(others),
 ];
 
+/** Whether the move has delivered its data, but could not set the files on its source aside. False for a move of skep 0.12. */
+export const hasFailedAside = ({ phase, why, trouble, finalVersion }: Move): boolean =>
+  phase === 'over' && why === undefined && trouble !== undefined && finalVersion !== undefined;
+
 /** Operators' requests up to this time are done. A rollout's move must not swallow one that is still on its way. */
 export const lastRequestOf = (move: Move | undefined): number => move?.rollout?.lastRequest ?? move?.asked ?? 0;
 

@@ -1,6 +1,6 @@
 import { SKEP } from '../commands.ts';
 import { type BackupsRecord, lastGoodOf } from '../data/backups.ts';
-import { servicesInMove } from '../data/move.ts';
+import { hasFailedAside, servicesInMove } from '../data/move.ts';
 import type { MoveSource } from '../data/move-source.ts';
 import { type Advice, commandStep, losingData, type NextStep } from '../diagnosis.ts';
 import { formatUtcTime } from '../iso-time.ts';
@@ -62,13 +62,13 @@ type MoveRecord = Pick<BackupsRecord, 'move' | 'services'>;
  */
 export function keptSnapshotOf({ move, services }: MoveRecord): string | undefined {
   if (move?.phase !== 'over') return undefined;
-  const { why, trouble, keptSnapshot, awayMs, finalVersion, copied, stoppedAt = 0 } = move;
+  const { why, keptSnapshot, awayMs, copied, stoppedAt = 0 } = move;
   if (why !== undefined) return awayMs === undefined ? keptSnapshot : undefined;
   const isSuperseded = servicesInMove(move).some((name) => {
     const entry = services[name];
     return entry && Math.max(lastGoodOf(entry)?.at ?? 0, entry.swappedAt ?? 0) > stoppedAt;
   });
-  return trouble !== undefined && finalVersion !== undefined && !isSuperseded ? copied?.id : undefined;
+  return hasFailedAside(move) && !isSuperseded ? copied?.id : undefined;
 }
 
 /**

@@ -2,6 +2,7 @@ import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts'
 import { startsOf } from '../../../model/cluster-spec/cron.ts';
 import { DURATION_PATTERN, durationMs } from '../../../model/cluster-spec/duration.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { hasFailedAside, servicesInMove } from '../../../model/data/move.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { copiesOfSources } from '../../../model/data/volumes.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
@@ -216,14 +217,17 @@ function backupDueAt(
   service: ServiceView,
   entry: ServiceBackupRecord,
   lastScheduledAt: number,
-  { copies }: LiveSituation,
+  { copies, record }: LiveSituation,
 ): number {
   const { since, triedAt = 0, scheduledAt, failed, shrunk, swappedAt, movedTo } = entry;
+  const last = record.backups?.move;
+  const isWithoutSource = last && hasFailedAside(last) && servicesInMove(last).includes(service.name);
   const move =
     movedTo === undefined
       ? undefined
-      : copiesOfSources(copies, service.localData).find((copy) => copy.unverified)?.unverified;
-  // The verification of a move waits for this backup.
+      : (copiesOfSources(copies, service.localData).find((copy) => copy.unverified)?.unverified ??
+        (isWithoutSource ? { at: last.since } : undefined));
+  // The verification of a move waits for this backup. If its source has failed, the destination has the only copy.
   if (move && (triedAt < move.at || !(failed || shrunk))) return Math.max(move.at, triedAt) + AFTER_RESTORE_MS;
   const interval = intervalOf(service, entry) ?? Number.POSITIVE_INFINITY;
   const firstPauseMs = swappedAt === undefined && !move ? BACKOFF_MS.first : AFTER_RESTORE_MS;

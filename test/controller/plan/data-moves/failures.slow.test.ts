@@ -164,7 +164,7 @@ describe('a source that fails after the final copy', () => {
     expect(said(cli).replace(/\s+/g, ' ')).toContain(`The snapshot ${snapshot}`);
   });
 
-  it('no longer names that snapshot once the destination has a backup', async () => {
+  it('is followed by a prompt backup from the destination, which supersedes that snapshot', async () => {
     const shop = await aRollout();
     shop.start();
     await shop.untilPhase('last-bring');
