@@ -1,4 +1,4 @@
-import { relative, sep } from 'node:path';
+import { dirname, relative, resolve, sep } from 'node:path';
 import { SLEEP_CANCELLED } from '../../base/clock.ts';
 import { describeError } from '../../base/events.ts';
 import { INSTANCE_VARIABLE, runsOnInstance } from '../../model/aws-controller.ts';
@@ -56,7 +56,7 @@ async function describeUnsentEdits(
   const controller = await readController(paths.status);
   if (controller?.git) return describeBranch(controller.git.branch);
   // The other files of a released stack are secrets, or belong to its release.
-  if (isSame && (spec.spec.stacks ?? []).every(isReleased)) return [];
+  if (isSame && (spec.spec.stacks ?? []).every(isReleased) && !(await hasCommittedBackupEnv(local, context))) return [];
   const notCompared = (reason: string) => [
     `${name}: ${shown} and its files were not compared with the controller's: ${reason}`,
   ];
@@ -79,6 +79,14 @@ async function describeUnsentEdits(
   } finally {
     done.abort(SLEEP_CANCELLED);
   }
+}
+
+/** Unless it is committed, that file is a secret, and no reason to download the controller's files. */
+async function hasCommittedBackupEnv({ file, document }: LocatedSpec, context: CliContext): Promise<boolean> {
+  const backups = document.spec?.spec.backups;
+  if (!backups) return false;
+  const { historyOf } = await import('../../spec-files/delivery/parts/history.ts');
+  return (await historyOf(resolve(dirname(file.path), backups.env), () => true, context).at('HEAD')) === true;
 }
 
 async function compare(

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { shellQuote } from '../../base/shell-quote.ts';
@@ -26,7 +27,8 @@ async function saveForCopy(name: string, content: string | Buffer, localPath: st
   } catch {
     return null;
   }
-  return `cp ${shellQuote(path)} ${shellQuote(localPath)}`;
+  const copy = `cp ${shellQuote(path)} ${shellQuote(localPath)}`;
+  return existsSync(dirname(localPath)) ? copy : `mkdir -p ${shellQuote(dirname(localPath))} && ${copy}`;
 }
 
 /** The lines that follow a refusal. */

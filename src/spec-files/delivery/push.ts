@@ -27,6 +27,7 @@ import { gitSourceIn } from './git/source.ts';
 import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
 import { rememberPush } from './last-push.ts';
 import { assertNoUnseenPush } from './overwrite-check.ts';
+import { withoutDeletedFiles } from './parts/differing-files.ts';
 import { assertMergeable, describeKeptParts, outdatedPartsOf, takeCommandOf } from './parts/explain-merge.ts';
 import { rememberMerge } from './parts/last-merge.ts';
 import { compareWithDirectory, withKeptFiles, withoutFilesOf } from './parts/merge-files.ts';
@@ -127,7 +128,7 @@ async function tryPush(
   const withOwnFiles = withoutFilesOf((part) => kept.includes(part), sent);
   const local = await projectFilesToPush(withOwnFiles, before, git !== null, paths, caller);
   const project = isMerged
-    ? withKeptFiles(local, before, cluster)
+    ? withKeptFiles(local, await withoutDeletedFiles(withOwnFiles, current, paths, caller), cluster)
     : { ...pushedFilesOfBranch(current, cluster), ...local };
   const converted = git === null ? convertedReleases(current, sent) : {};
   const removed = removedStacks(remote, sent);

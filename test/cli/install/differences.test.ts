@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -78,6 +79,27 @@ describe('a stack file that the controller does not have', () => {
     await clock.step(10_000);
     expect(await status).toEqual([0, expect.stringMatching(/not compared .*more than 10 seconds/)]);
   });
+});
+
+it('names a committed env file of the backups, although the spec is the same and has no stack file', async () => {
+  const { type, dir, reconcile } = await withStackFile();
+  const spec = await readFile(join(dir, 'clusters/prod.yaml'), 'utf8');
+  await put(
+    dir,
+    'clusters/prod.yaml',
+    spec.replace(/stacks: .*/, 'backups: {to: "s3:https://s3.example.com/b", env: backup.env}'),
+  );
+  await put(dir, 'clusters/backup.env', 'RESTIC_PASSWORD=1\n');
+  const git = (line: string) =>
+    execFileSync('git', `-c user.name=dev -c user.email=dev@example.test ${line}`.split(' '), {
+      cwd: dir,
+      stdio: 'pipe',
+    });
+  for (const line of ['init', 'add clusters', 'commit -m Start']) git(line);
+  expect(await type('skep push')).toEqual([0, expect.anything()]);
+  reconcile();
+  await put(dir, 'clusters/backup.env', 'RESTIC_PASSWORD=2\n');
+  expect((await type('skep status'))[1]).toContain('backup.env (sent by ');
 });
 
 describe('skep push --remove-stack, on the managers', () => {

@@ -1,15 +1,18 @@
 import { dirname } from 'node:path';
 import type { Caller } from '../../../base/caller.ts';
 import { CliError } from '../../../base/exit.ts';
-import type { FileSet, Files } from '../../../model/installed/file-set.ts';
+import type { FileSet } from '../../../model/installed/file-set.ts';
 import type { Paths } from '../../../model/paths.ts';
-import { filterFiles, specsPath } from '../../../spec-files/delivery/cluster-files.ts';
+import { isReleased } from '../../../model/stack-source.ts';
+import { specsPath } from '../../../spec-files/delivery/cluster-files.ts';
 import { unseenPaths } from '../../../spec-files/delivery/overwrite-check.ts';
 import { differingFilesOf } from '../../../spec-files/delivery/parts/differing-files.ts';
 import type { Sent } from '../../../spec-files/delivery/parts/explain-merge.ts';
 import { withoutFilesOf } from '../../../spec-files/delivery/parts/merge-files.ts';
 import { partsWith, type SpecMerge } from '../../../spec-files/delivery/parts/merge-spec.ts';
 import { originsIn } from '../../../spec-files/delivery/parts/origins.ts';
+import { partsOf, stackOf } from '../../../spec-files/delivery/parts/spec-parts.ts';
+import { entryIn } from '../../../spec-files/delivery/releases.ts';
 import type { LocatedSpec } from '../../../spec-files/spec-files.ts';
 
 /** Decides which of the spec's files go with a release: only those of the parts that it sends. */
@@ -21,7 +24,7 @@ export const withFilesOf = (parts: readonly string[], spec: LocatedSpec, remote:
 interface SpecFileChoice {
   /** Relative to the specs directory. */
   readonly sent: readonly string[];
-  /** The controller has another version, and keeps it. */
+  /** The controller has another version or none, and that stays so. */
   readonly kept: readonly Sent[];
 }
 
@@ -34,18 +37,23 @@ export async function chooseSpecFiles(
 ): Promise<SpecFileChoice> {
   const { local, remote, merged, pushed } = merge;
   // A file that cannot be sent stops only the release that would send it, at its publication.
-  const compare = (spec: LocatedSpec): Promise<Files> =>
+  const none = { changed: [], missing: [], after: pushed.files };
+  const compare = (spec: LocatedSpec) =>
     differingFilesOf(spec, pushed.files, paths, caller).catch((error) =>
-      error instanceof CliError ? {} : Promise.reject(error),
+      error instanceof CliError ? none : Promise.reject(error),
     );
-  const differing = await compare(local);
-  if (Object.keys(differing).length === 0) return { sent: [], kept: [] };
+  // The files of an entry that the controller lacks, or has as a released one, need no mention: that entry is named itself.
+  const hasNoFiles = (part: string) => !partsOf(remote).has(part) || isReleased(entryIn(remote, stackOf(part) ?? ''));
+  const { changed, missing } = await compare(withoutFilesOf(hasNoFiles, local));
   const parts = partsWith(merge, 'send');
-  const travelling = parts.length > 0 ? await compare(withFilesOf(parts, merged, remote)) : {};
-  const unseen = await unseenPaths(local.document.name ?? '', set, { ...pushed.files, ...travelling }, paths, caller);
-  const sent = Object.keys(travelling).filter((path) => !unseen.includes(path));
+  const travelling = parts.length > 0 ? await compare(withFilesOf(parts, merged, remote)) : none;
+  const unseen =
+    travelling.changed.length > 0
+      ? await unseenPaths(local.document.name ?? '', set, travelling.after, paths, caller)
+      : [];
+  const sent = travelling.changed.filter((path) => !unseen.includes(path));
+  const kept = [...changed, ...missing].filter((path) => !sent.includes(path));
+  if (kept.length === 0) return { sent: sent.map(specsPath), kept: [] };
   const originOf = originsIn(pushed, remote);
-  // A file that the controller lacks belongs to an entry that is named itself.
-  const kept = Object.keys(filterFiles(differing, (path) => path in pushed.files && !sent.includes(path)));
   return { sent: sent.map(specsPath), kept: kept.map((path) => ({ part: specsPath(path), origin: originOf(path) })) };
 }

@@ -24,9 +24,10 @@ import { partsOf, stackOf } from './spec-parts.ts';
  * - `replace`: a release with `--replace` sends this entry.
  * - `take`: the history must first have the controller's version.
  * - `takeOther`: the same, for what another repository has sent.
+ * - `missing`: a file that the checkout lacks, although the spec refers to it.
  * - `unlisted`: an entry that this file has never had or deleted, such as that of a preview.
  */
-export type Remedy = 'push' | 'pull' | 'replace' | 'take' | 'takeOther' | 'unlisted';
+export type Remedy = 'push' | 'pull' | 'replace' | 'take' | 'takeOther' | 'missing' | 'unlisted';
 
 export interface CheckoutDifference extends Sent {
   readonly remedy: Remedy;
@@ -94,8 +95,8 @@ function remedyOf(
 
 async function compareFiles(merge: SpecMerge, paths: Paths, caller: Caller): Promise<readonly CheckoutDifference[]> {
   const { local, remote, pushed } = merge;
-  const differing = Object.keys(await differingFilesOf(local, pushed.files, paths, caller));
-  if (differing.length === 0) return [];
+  const { changed, missing } = await differingFilesOf(local, pushed.files, paths, caller);
+  if (changed.length + missing.length === 0) return [];
   const staying = partsWith(merge, 'keep', 'refuse');
   const travelling = await differingFilesOf(
     withoutFilesOf((part) => staying.includes(part), local),
@@ -104,14 +105,23 @@ async function compareFiles(merge: SpecMerge, paths: Paths, caller: Caller): Pro
     caller,
   );
   const set: FileSet = { sequence: 0, git: null, pushed };
-  const unseen = await unseenPaths(local.document.name ?? '', set, { ...pushed.files, ...travelling }, paths, caller);
+  const unseen = await unseenPaths(local.document.name ?? '', set, travelling.after, paths, caller);
   const originOf = originsIn(pushed, remote);
   const releases = releaseHeadsIn(pushed.files, remote);
   const { senderOf } = await ownershipOf(releases, ancestryOf(paths.specs, caller), paths.specs, caller);
-  const differences: CheckoutDifference[] = [];
-  for (const file of differing) {
+  const differences = missing.map((file): CheckoutDifference => {
+    return {
+      part: specsPath(file),
+      file,
+      origin: originOf(file),
+      remedy: 'missing',
+      blocksPush: false,
+      isPushed: false,
+    };
+  });
+  for (const file of changed) {
     const origin = originOf(file);
-    const isPushed = file in travelling && !unseen.includes(file);
+    const isPushed = travelling.changed.includes(file) && !unseen.includes(file);
     const remedy = isPushed ? 'push' : (await senderOf(file, origin)) === 'other' ? 'takeOther' : 'take';
     differences.push({ part: specsPath(file), file, origin, remedy, blocksPush: unseen.includes(file), isPushed });
   }

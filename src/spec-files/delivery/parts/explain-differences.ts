@@ -58,6 +58,11 @@ export function describeDifferences(
         : '';
       return `The controller also has ${names}, which ${shown} does not list.${refusal} If this clone is behind, run ${pull}. To remove a stack: ${SKEP.pushWithoutStack(cluster, stack ?? 'STACK')}`;
     }),
+    ...line(
+      'missing',
+      (names) =>
+        `The controller still uses ${names}, which this checkout lacks but refers to. Restore that, or remove the reference and run: ${push}`,
+    ),
     ...line('push', (names) => {
       const step = blockers.length > 0 ? `First resolve ${blockers.join(', ')}, and then run` : 'To send your version';
       return `This checkout is newer than the controller's ${names}. ${step}: ${push}`;

@@ -7,7 +7,7 @@ import type { LocatedSpec } from '../../spec-files.ts';
 import { saveControllerSpec } from '../controller-spec.ts';
 import { entryIn } from '../releases.ts';
 import { type Decision, partsWith, type SpecMerge } from './merge-spec.ts';
-import { editParts, mergeParts, partsOf, pickParts, removedStacks, stackOf } from './spec-parts.ts';
+import { ABSENT, editParts, mergeParts, partsOf, pickParts, removedStacks, stackOf } from './spec-parts.ts';
 
 /** What a push and a release say about the parts that they do not send. */
 
@@ -18,6 +18,8 @@ export type Sent = Pick<Decision, 'part' | 'origin'>;
 
 export const withSenders = (all: readonly Sent[], label = 'sent by'): string =>
   all.map(({ part, origin: { by, at } }) => `${part} (${label} ${by}, ${dayAndTime(at)})`).join(', ');
+
+const SENT_LABEL = "the controller's was sent by";
 
 interface KeptAdvice {
   /** From `takeCommandOf`, if the operator can use it. */
@@ -45,6 +47,12 @@ export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files 
     ({ part, verdict, isInScope, owner }) =>
       !isInScope && verdict === 'outdated' && owner !== 'other' && partsOf(local).has(part),
   );
+  const unsent = [
+    ...behind.map((one) => withSenders([one], SENT_LABEL)),
+    ...files.map((one) =>
+      one.origin.version === ABSENT ? `${one.part} (the controller lacks it)` : withSenders([one], SENT_LABEL),
+    ),
+  ];
   const seeStatus = `For the next steps, run in a clone: ${SKEP.status(cluster)}`;
   const isSendable = undone.every(({ verdict }) => verdict !== 'conflict');
   return [
@@ -63,8 +71,7 @@ export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files 
       `This release does not remove ${withSenders(unowned)}, which may belong to another repository. To remove what ${shown} lacks: ${SKEP.push(cluster)}`,
     skipped.length > 0 &&
       `This release does not send the changes to ${namesOf(skipped)} in ${shown}. To send them now: ${SKEP.push(cluster)}`,
-    behind.length + files.length > 0 &&
-      `This release does not send your version of ${withSenders([...behind, ...files], "the controller's was sent by")}. ${seeStatus}`,
+    unsent.length > 0 && `This release does not send your version of ${unsent.join(', ')}. ${seeStatus}`,
   ].filter((line) => line !== false);
 }
 

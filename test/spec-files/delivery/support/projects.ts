@@ -235,7 +235,7 @@ export type Checkout = ReturnType<SharedController['clone']>;
 
 /** Runs the `cp` that a message offers. */
 export const takeOffer = ({ output }: Pick<Result, 'output'>): void =>
-  void execFileSync('sh', ['-c', /\bcp .*/.exec(output)?.[0] ?? 'false']);
+  void execFileSync('sh', ['-c', /\b(mkdir -p|cp) .*/.exec(output)?.[0] ?? 'false']);
 
 /**
  * `shop` has the stacks `shop` and `staging`, `blog` has joined with a copy of that spec, and `wiki` with only the settings.
