@@ -9,27 +9,33 @@ import type { World, WorldHelper, WorldMachine, WorldSnapshot } from './world.ts
 /** Simulates backups, restores and the copies of moves. `disk-contents.ts` has the model of a volume's contents. */
 
 const JOB_DURATION_MS = 3_000;
-/** How long the final copy of a move waits for containers that are stopping, as on a real node. */
-const EXIT_WAIT_MS = 15_000;
+/** How long a move's final copy, and a major upgrade's dump, wait for containers that are stopping, as on a real node. */
+const EXIT_WAIT_MS = { copy: 15_000, dump: 120_000 };
 const DEFAULT_BACKUP_BYTES = 1_000_000;
 /** A major upgrade compares the rows of its dump with those that it has loaded. */
 const COUNTED_ROWS = { proof: { of: 'rows', count: 1 } } as const;
 /** Invented figures for active services. The data grows with the square root of its age, to about 330 MB in a day. */
 const ACTIVE_DATA = { initialBytes: 40e6, bytesAfterOneSecond: 1e6, copiedBytesPerMs: 20_000, bytesPerItem: 410 };
 
+const serviceNamed = ({ swarms }: World, service: string) =>
+  swarms.flatMap(({ services }) => services).find(({ name }) => name === service);
+
 /** The size of a backup that starts at `at`. Null if the service's data does not change. */
-function activeBytesOf({ swarms }: World, service: string, at: number): number | null {
-  const since = swarms.flatMap(({ services }) => services).find(({ name }) => name === service)?.stack?.activeSince;
+function activeBytesOf(world: World, service: string, at: number): number | null {
+  const since = serviceNamed(world, service)?.stack?.activeSince;
   if (since === undefined) return null;
   const ageSeconds = Math.max(0, at - since) / 1_000;
   return Math.round(ACTIVE_DATA.initialBytes + ACTIVE_DATA.bytesAfterOneSecond * Math.sqrt(ageSeconds));
 }
 
 export function startDataJob(world: World, machine: WorldMachine, work: DataWork): WorldHelper {
-  const users = volumesRequiredIdle(work.act).flatMap((volume) =>
+  const isIsolatedDump = work.act.kind === 'backup' && work.act.isolated;
+  const volumes = isIsolatedDump ? (serviceNamed(world, work.service)?.localData ?? []) : volumesRequiredIdle(work.act);
+  const waitMs = isIsolatedDump ? EXIT_WAIT_MS.dump : work.act.kind === 'copy' ? EXIT_WAIT_MS.copy : null;
+  const users = volumes.flatMap((volume) =>
     exitsOfUsers(world, machine, volume).map((exitsAt) => ({ volume, exitsAt })),
   );
-  const busy = users.find(({ exitsAt }) => work.act.kind !== 'copy' || exitsAt > world.at + EXIT_WAIT_MS);
+  const busy = users.find(({ exitsAt }) => waitMs === null || exitsAt > world.at + waitMs);
   const result = busy ? ({ problem: `a container still uses ${busy.volume}`, isInUse: true } as const) : null;
   const begunAt = busy ? world.at : Math.max(world.at, ...users.map(({ exitsAt }) => exitsAt));
   const bytes = work.act.kind === 'backup' ? activeBytesOf(world, work.service, world.at) : null;
