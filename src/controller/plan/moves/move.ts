@@ -87,8 +87,9 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
   if (service === null) return planOf(enterPhase(move, 'over', now, { why: 'the service was removed' }));
   // An operator may have pinned the service to the destination by hand, without its data.
   const isSwitchedOver = service.home === move.to && move.isWhole === true;
-  if (isSwitchedOver && service.replicas < move.replicas) return planOf(move, { replicas: move.replicas });
+  // The phase `aside` can be repeated days later, when the service may have been scaled down on purpose.
   if (isSwitchedOver && move.phase !== 'aside') {
+    if (service.replicas < move.replicas) return planOf(move, { replicas: move.replicas });
     // A cancellation came too late.
     const { why: _, ...switchedMove } = move;
     return planOf(enterPhase(switchedMove, 'aside', now));

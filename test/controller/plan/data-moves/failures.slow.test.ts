@@ -378,6 +378,22 @@ describe('a volume that is left on a source', () => {
     expect(shop.machines()).not.toContain(shop.source);
   });
 
+  it('is set aside by that retry without starting a service that was stopped meanwhile, and its node stays', async () => {
+    const shop = await aRollout();
+    shop.start();
+    await shop.untilPhase('start');
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.source);
+    await shop.untilHeld();
+    shop.commit('second', {}, {}, { db: postgres('rows', { deploy: { replicas: 0 } }) });
+    await shop.wait(2 * MINUTE);
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.source, false);
+    shop.ask('retry', { subject: 'rollout' });
+    await shop.untilPhase('aside');
+    await shop.untilPhase('over');
+    expect([shop.move()?.trouble, shop.serviceNamed('shop_db')?.replicas]).toEqual([undefined, 0]);
+    expect(await shop.untilHeld()).toMatchObject([{ reason: 'LocalDataHeld', machine: shop.source }]);
+  });
+
   it('gets skep replaced if a restore has replaced it, and no step that discards the live database', async () => {
     const shop = await aRollout();
     const { sim } = shop;
