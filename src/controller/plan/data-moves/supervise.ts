@@ -1,6 +1,6 @@
 import type { Move, MoveOrder } from '../../../model/data/move.ts';
 import { nodeNamed } from '../data/users.ts';
-import { isFinishingWithoutSource } from '../moves/failed-source.ts';
+import { isFinishingWithoutSource, isRepeatingFinalCopy } from '../moves/failed-source.ts';
 import { runningJob } from '../moves/moves.ts';
 import type { Node } from '../nodes.ts';
 import { isAborted, maintenanceWindowHold } from '../rollout/pace.ts';
@@ -17,7 +17,7 @@ export function superviseMove(move: Move, situation: LiveSituation): MoveOrder |
   const cancel = (why: string): MoveOrder => ({ kind: 'cancel', why });
   const abort = isAborted(record);
   if (abort) return { kind: 'abort', why: `the rollout was aborted by ${abort.by}` };
-  if (isFinishingWithoutSource(move, situation)) return undefined;
+  if (isFinishingWithoutSource(move, situation) || isRepeatingFinalCopy(move, situation)) return undefined;
   if (!source || hasFailed(source)) return cancel(`${move.from} has failed or is being terminated`);
   if (!destination?.member || hasFailed(destination)) return cancel(`${move.to} has failed or is being removed`);
   if (!source.pool?.rollout.moveData) return cancel('rollout.moveData was turned off');

@@ -47,6 +47,15 @@ export const isSourceUnknown = ({ from }: Move, situation: LiveSituation): boole
 export const isFinishingWithoutSource = (move: Move, situation: LiveSituation): boolean =>
   isSourceUnusable(move, situation) && hasFinalCopy(move, situation);
 
+/**
+ * Whether a source with a termination notice repeats a final copy that no longer counts. It has seconds or minutes left, so
+ * the service must not return to it. The downtime limit applies until the new copy is uploaded.
+ */
+export function isRepeatingFinalCopy({ from, finalVersion }: Move, situation: LiveSituation): boolean {
+  const source = memberNamed(from, situation);
+  return finalVersion !== undefined && source?.member?.state === 'ready' && isTerminating(source);
+}
+
 /** Why such a move cannot finish. Null while the destination exists: one that is down may return before the source. */
 export function reasonDestinationLost({ to }: Move, situation: LiveSituation): string | null {
   const destination = memberNamed(to, situation);

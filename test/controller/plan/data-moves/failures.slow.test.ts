@@ -95,6 +95,18 @@ describe('a source that fails after the final copy', () => {
     expect([shop.move()?.why, shop.pin(), shop.move()?.finalCopies]).toEqual([undefined, destination, isLost ? 1 : 2]);
   });
 
+  it('repeats the final copy for a new Raft leader if it has only a termination notice', async () => {
+    const shop = await aRollout();
+    const { acts, cluster, clock } = shop.sim;
+    shop.start();
+    await shop.untilPhase('last-bring');
+    const destination = shop.destination();
+    await acts.announce(cluster, shop.source, { cause: 'spot', at: clock.now() + 2 * MINUTE });
+    await shop.electLeader();
+    await shop.untilPhase('over');
+    expect([shop.move()?.why, shop.pin(), shop.move()?.finalCopies]).toEqual([undefined, destination, 2]);
+  });
+
   it('leaves the move to repeat a failed download with the same snapshot, also one that failed before', async () => {
     const shop = await aRollout();
     shop.start();
