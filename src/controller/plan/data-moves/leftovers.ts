@@ -50,7 +50,7 @@ export function leftoverOf(
   const isNeeded = !isOutdated && swarm.services.some(({ localData }) => localData.includes(name));
   return {
     obstacle: isOutdated
-      ? `${name} is an earlier copy, and its service now has its data on another node`
+      ? `the service of ${name} now has its data on another node, and the copy that it left here may have writes that the current data lacks`
       : `no replicated service on the node uses ${name}`,
     steps: [
       kind === 'volume' &&

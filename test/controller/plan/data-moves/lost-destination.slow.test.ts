@@ -199,6 +199,25 @@ describe('a destination that is destroyed after the source has failed to set its
     await shop.untilReady();
     expect(shop.machines().map((node) => shop.writesOn(node))).toContainEqual(expect.objectContaining(shop.delivered));
   });
+
+  it('leaves those files with a warning once an older backup is restored on a third node', async () => {
+    const shop = await afterSwitch(DATABASE, 1, true);
+    await shop.destroy();
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId, false);
+    shop.commit('second', {}, { workers: [{ name: 'web', count: 2 }] });
+    const other = () =>
+      shop
+        .status()
+        .nodes.find(
+          ({ name, role, state }) => ![shop.from, shop.to].includes(name) && role === 'worker' && state === 'ready',
+        );
+    await shop.until(other);
+    await shop.type(`${SKEP.restore('demo', 'shop_db')} --to ${other()?.name}`);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.until(shop.hold);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+    expect(shop.hold()?.why).toContain('may have writes that the current data lacks');
+  });
 });
 
 describe('a destination that is lost later', () => {
