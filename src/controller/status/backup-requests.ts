@@ -1,6 +1,7 @@
 import type { RequestRef } from '../../model/data/operation.ts';
 import { pendingRequests } from '../../model/data/requests.ts';
 import { isoTime } from '../../model/iso-time.ts';
+import { returnPrerequisite } from '../../model/problems/recovery-steps.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { describePhase } from '../plan/backups/outcome.ts';
 import { isMoveInProgress } from '../plan/moves/moves.ts';
@@ -21,7 +22,7 @@ export function backupRequestsOf(input: StatusInput): Pick<ClusterStatus, 'backu
       entry(result, result.service, result.hasSucceeded ? 'Succeeded' : 'Failed', result.message),
     ),
     ...(operation?.request && phase ? [entry(operation.request, operation.service, 'Running', phase)] : []),
-    ...pendingRequests(record).map(({ ref, service }) => entry(ref, service, 'Queued', queuedReason(input))),
+    ...pendingRequests(record).map(({ ref, service }) => entry(ref, service, 'Queued', queuedReason(ref, input))),
   ];
   return backupRequests.length > 0 ? { backupRequests } : {};
 }
@@ -35,10 +36,12 @@ const entry = ({ id, kind, at }: RequestRef, service: string, state: Request['st
   message,
 });
 
-function queuedReason({ record, plan }: StatusInput): string {
+function queuedReason({ kind }: RequestRef, { record, plan }: StatusInput): string {
   const { operation, move } = record?.backups ?? {};
   if (operation) return `another operation is in progress: ${describePhase(operation)}`;
   if (move && isMoveInProgress(move)) return `waiting for the move of ${move.service}`;
+  const prerequisite = record && kind === 'Undo' && returnPrerequisite(record);
+  if (prerequisite) return prerequisite.text;
   const [hold] = plan.backups ? [] : plan.holds;
   return hold ? `waiting while the cluster is held (${hold.reason})` : 'waiting to start';
 }

@@ -12,7 +12,7 @@ import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
 import { isAwaitingRestore } from '../../model/policy/pinned-node.ts';
 import { isDestroyed, sinceDestroyed } from '../../model/problems/lost-data-node.ts';
-import { keptSnapshotAdvice, recoverySteps } from '../../model/problems/recovery-steps.ts';
+import { keptSnapshotAdvice, recoverySteps, returnPrerequisite } from '../../model/problems/recovery-steps.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus, Notice } from '../../model/status/status.ts';
@@ -279,6 +279,7 @@ function dataNodeNotice(
     ...remediedBy(
       !isGone && (keptDiskAdvice(machines?.infrastructure.keptDisks, node) ?? `bring ${node} back`),
       keptSnapshotAdvice(service, machines?.record.backups, source),
+      machines && source && returnPrerequisite(machines.record),
       ...recoverySteps(
         isGone ? sinceDestroyed(node) : 'if that node is permanently lost',
         cluster,

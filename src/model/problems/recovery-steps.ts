@@ -4,6 +4,7 @@ import { hasFailedAside, servicesInMove } from '../data/move.ts';
 import type { MoveSource } from '../data/move-source.ts';
 import { type Advice, commandStep, losingData, type NextStep } from '../diagnosis.ts';
 import { formatUtcTime } from '../iso-time.ts';
+import type { ClusterRecord } from '../record.ts';
 
 /** The choice between the copies of a service's data: its last backup, and the files on the source of a move. */
 
@@ -34,6 +35,15 @@ export const returnStep = (before: string, cluster: string, service: string, sou
       ? ` (${service} has since run on other data, so either choice loses writes)`
       : ' (later writes are lost)',
   );
+
+/** Precedes a return if `spec.backups` was removed after the move. The controller starts no restore without it. */
+export const returnPrerequisite = ({ cluster, spec }: Pick<ClusterRecord, 'cluster' | 'spec'>): NextStep | undefined =>
+  spec.spec.backups
+    ? undefined
+    : commandStep(
+        'first set spec.backups again, because no restore starts without it: ',
+        SKEP.firstBackup(cluster, 'REPOSITORY'),
+      );
 
 export const isBackupLater = (backupAt: number, { until }: MoveSource): boolean => backupAt > until;
 

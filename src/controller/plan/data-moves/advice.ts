@@ -23,7 +23,7 @@ const MAX_LISTED_MOVES = 5;
 export const isOutdatedNode = ({ machine, pool }: Node, { record }: LiveSituation): boolean =>
   pool !== null && isOutdated(machine, pool, record);
 
-export const backupsAdvice = ({ desired, record }: LiveSituation): Advice =>
+const backupsAdvice = ({ desired, record }: LiveSituation): Advice =>
   !desired.spec.spec.backups &&
   commandStep('first set up backups, through which the data moves: ', SKEP.firstBackup(record.cluster, 'REPOSITORY'));
 

@@ -7,7 +7,7 @@ import type { Hold } from '../../../model/hold.ts';
 import { keptDiskAdvice } from '../../../model/instance.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { isDestroyed, sinceDestroyed } from '../../../model/problems/lost-data-node.ts';
-import { recoverySteps, returnStep } from '../../../model/problems/recovery-steps.ts';
+import { recoverySteps, returnPrerequisite, returnStep } from '../../../model/problems/recovery-steps.ts';
 import { raftOf } from '../../../model/swarm/quorum.ts';
 import { reachableNode } from '../backups/data-nodes.ts';
 import { currentCopies } from '../data/current-copies.ts';
@@ -17,7 +17,7 @@ import { localDataAdvice, protectedDataOn } from '../drains/local-data.ts';
 import { checkMove, isMoveInProgress } from '../moves/moves.ts';
 import type { Node } from '../nodes.ts';
 import { isEmpty, isLive, type LiveSituation, type PartialPlan, type Situation } from '../situation.ts';
-import { backupsAdvice, moveAdvice } from './advice.ts';
+import { moveAdvice } from './advice.ts';
 import { TWO_MANAGERS } from './forecast-step.ts';
 
 /** Decides what to report for a node that is held for its data. That changes no step: the guards still hold the node. */
@@ -117,8 +117,7 @@ export function verificationReport(
     machine: node.machine.id,
     why: `the move of ${service} from ${from}${to && ` to ${to}`} is not verified: ${shortfall.why}`,
     ...clearedBy(
-      // skep handles no restore request without `spec.backups`, and so no return.
-      backupsAdvice(situation),
+      returnPrerequisite(situation.record),
       ...remediesOf(verification, situation),
       aside
         ? commandStep(

@@ -148,16 +148,20 @@ describe('a destination that is destroyed before its first backup', () => {
     );
   });
 
-  it('is replaced by those files once spec.backups is back, which the hold asks for', async () => {
+  it('is replaced by those files once spec.backups is back, which every report asks for', async () => {
     const shop = await afterSwitch();
     await shop.destroy();
     shop.commit('second', {}, { backups: undefined });
     await shop.untilDown();
-    const steps = shop.hold()?.nextSteps ?? [];
-    expect(steps[0]?.command).toBe(SKEP.firstBackup('demo', 'REPOSITORY'));
+    const setUp = SKEP.firstBackup('demo', 'REPOSITORY');
+    await shop.until(() => shop.status().stacks?.[0]?.state === 'Degraded');
+    for (const steps of [await shop.untilDown(), shop.status().stacks?.[0]?.nextSteps, shop.hold()?.nextSteps])
+      expect(steps?.slice(0, 2).map(({ command }) => command)).toEqual([setUp, shop.back]);
+    await shop.type(`${shop.back} --no-wait`);
+    const request = () => shop.status().backupRequests?.[0];
+    expect(request()).toMatchObject({ state: 'Queued', message: expect.stringContaining(setUp) });
     shop.commit('second');
-    await shop.wait(10_000);
-    await runAdvice(steps, shop.back, shop.type);
+    await shop.until(() => request()?.state === 'Succeeded');
     expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
   });
 

@@ -6,7 +6,7 @@ import { keptDiskAdvice } from '../../../../model/instance.ts';
 import { pinOf } from '../../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
 import { isDestroyed, sinceDestroyed, startEmptyStep } from '../../../../model/problems/lost-data-node.ts';
-import { keptSnapshotAdvice, recoverySteps } from '../../../../model/problems/recovery-steps.ts';
+import { keptSnapshotAdvice, recoverySteps, returnPrerequisite } from '../../../../model/problems/recovery-steps.ts';
 import { PULL_DENIED, REGISTRY_UNREACHABLE, TAG_MISSING } from '../../../../model/service/image-errors.ts';
 import { restingReplicasOf } from '../../../../model/service/recycling.ts';
 import { SHIPPED_IMAGE_HOST } from '../../../../model/shipped-images.ts';
@@ -167,7 +167,8 @@ function describePinnedWait(
   const backup = entry?.good && { node: pinnedNode, at: entry.good.at };
   const recovery = recoverySteps(ifLost, record.cluster, name, backup, source);
   const finalCopy = keptSnapshotAdvice(name, record.backups, source);
-  if (recovery.length > 0) return diagnosed(waiting, withoutLoss, finalCopy, ...recovery);
+  if (recovery.length > 0)
+    return diagnosed(waiting, withoutLoss, finalCopy, source && returnPrerequisite(record), ...recovery);
   return diagnosed(
     waiting,
     withoutLoss,
