@@ -108,14 +108,11 @@ async function applyByRestart(state: ProxyState, routes: readonly PlannedRoute[]
   const proxy = proxyOf(state);
   const served = servedRoutesOf(state, routes);
   const hadVolume = hasVolume(proxy);
-  // A proxy that only answers challenges restarts for its first route anyway.
-  const reloads = hadVolume || (deps.mayAddLoader && served.length > 0 && !hasLoaderConflict(state));
-  const wanted = reloads ? wantedRoutesOf(state, routes) : served;
-  const reloadWith = (image = '') => (reloads ? { keepsWebSockets: keepsWebSockets(image) } : null);
+  const reloadWith = (image = '') => ({ keepsWebSockets: keepsWebSockets(image) });
   let needed = reasonsWithoutReload(state, served, configChangesOf(state, served, deps, deps.clock.now()));
   const boot = hadVolume ? bootConfigOf(state) : undefined;
   const keepsFiles = boot !== undefined && !(deps.proxyFailure && deps.exitsAtStart);
-  if (boot) needed = networkReasonsOf(state, wanted);
+  if (boot) needed = networkReasonsOf(state, wantedRoutesOf(state, routes));
   // The loader is no guide here, because Docker rolls back each of its updates while the proxy is down.
   if (boot && !keepsFiles) {
     const { stored } = await prepareConfig(state, served, reloadWith(imageNameOf(state)), deps);
@@ -127,10 +124,16 @@ async function applyByRestart(state: ProxyState, routes: readonly PlannedRoute[]
     if (imageError) throw imageError;
     return hadVolume || isPaused(proxy) ? { state: 'stalled' } : settle(state, proxy, routes, deps);
   }
+  // A proxy that only answers challenges restarts for its first route anyway.
+  const mayConvert = !hadVolume && deps.mayAddLoader && served.length > 0 && !hasLoaderConflict(state);
+  const obstacle = mayConvert ? await isolatingFeatureOf(deps) : undefined;
+  if (obstacle) reasons.push(`it cannot reload, because Docker uses ${obstacle} on a node`);
+  const reloads = hadVolume || (mayConvert && !obstacle);
+  const wanted = reloads ? wantedRoutesOf(state, routes) : served;
   const image = next ?? (await unchangedImageOf(state, deps));
   const files = keepsFiles
     ? filesOf(proxy)
-    : await (await prepareConfig(state, served, reloadWith(image.name), deps)).createFiles();
+    : await (await prepareConfig(state, served, reloads ? reloadWith(image.name) : null, deps)).createFiles();
   const wasIdle = readCaddyConfig(currentConfigOf(state)?.data).routes.size === 0;
   const isIdle = proxy !== undefined && wasIdle && served.length > 0;
   await submitProxy(state, { image, files, routes: wanted, reloads, isIdle, reasons }, deps);
@@ -138,6 +141,12 @@ async function applyByRestart(state: ProxyState, routes: readonly PlannedRoute[]
   const loaded = keepsFiles && loader ? filesOf(loader) : files;
   if (reloads) await deps.store.submitService(loaderSpecOf(image.pinned ?? image.name, loaded, deps), loader);
   return UPDATING;
+}
+
+/** A node that does not respond delays no renewal, and is assumed to be configured like the manager. */
+async function isolatingFeatureOf({ store, nodes, waitingNodes }: ApplyDeps): Promise<string | undefined> {
+  const others = [...nodes, ...waitingNodes].map((node) => node.isolatingFeature().catch(() => undefined));
+  return (await Promise.all([store.isolatingFeature(), ...others])).find(Boolean);
 }
 
 const filesOf = (service: ProxyApiService | undefined) => service?.Spec.TaskTemplate.ContainerSpec ?? {};

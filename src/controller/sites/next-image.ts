@@ -12,8 +12,8 @@ import type { ProxyState, ProxyStore } from './proxy-store.ts';
  * also shortens the restart: the new task is only prepared once the old one has released the ports.
  */
 
-/** The images of one node's engine. */
-export type NodeImageStore = Pick<ProxyStore, 'pullImage' | 'pinnedNameOf' | 'runningImageId'>;
+/** The images and features of one node's engine. */
+export type NodeImageStore = Pick<ProxyStore, 'pullImage' | 'pinnedNameOf' | 'runningImageId' | 'isolatingFeature'>;
 
 interface ImageDeps extends Pick<ProxySettings, 'image' | 'topology'> {
   readonly store: ProxyStore;

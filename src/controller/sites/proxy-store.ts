@@ -134,6 +134,15 @@ function nameOf(facts: Facts, data: string): string {
 const PULL_MS = { start: 30_000, total: 300_000 } as const;
 const NETWORK_OPTIONS = ['com.docker.network.driver.mtu', 'encrypted'];
 
+/**
+ * The security options of an engine with which no loader can work. A remapped root cannot write to the tmpfs volume, and
+ * SELinux lets no container connect to the socket of another.
+ */
+const ISOLATING_OPTIONS = new Map([
+  ['name=userns', 'userns-remap'],
+  ['name=selinux', 'SELinux'],
+]);
+
 function ignoreRefusal(error: unknown): void {
   if (!(error instanceof EngineError)) throw error;
 }
@@ -230,6 +239,11 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
     async runningImageId(): Promise<string | undefined> {
       const label = [`com.docker.swarm.service.name=${PROXY_SERVICE}`];
       return (await get<readonly { readonly ImageID: string }[]>('/containers/json', { label }))[0]?.ImageID;
+    },
+    /** The feature of this engine with which no loader can work, if it uses one. */
+    async isolatingFeature(): Promise<string | undefined> {
+      const { SecurityOptions } = await get<{ readonly SecurityOptions?: readonly string[] | null }>('/info');
+      return SecurityOptions?.map((option) => ISOLATING_OPTIONS.get(option)).find(Boolean);
     },
     /** Docker rejects the update if the service has changed since it was read. */
     submitService: (

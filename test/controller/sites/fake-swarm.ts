@@ -66,6 +66,7 @@ export function aSwarm(...hosts: string[]) {
     serviceLists: 0,
     /** Caddy rejects a configuration with this host. */ invalidHost: 'none',
     isProxyUp: true,
+    securityOptions: ['name=apparmor', 'name=seccomp,profile=builtin', 'name=cgroupns'],
   };
   const members = [aNode('m1'), aNode('w1')] as const;
   const networks: ProxyApiNetwork[] = [{ Id: 'net' }];
@@ -127,7 +128,7 @@ export function aSwarm(...hosts: string[]) {
       Spec ? { ServiceID: serviceNamed(name)?.ID, NodeID, Spec, Status: { State: 'running' } } : [];
     return members.flatMap(({ id, runsProxy, hasOldProxy, loader }) =>
       [
-        running('skep-edge', id, world.isProxyUp && runsProxy && (hasOldProxy ? {} : proxy().TaskTemplate)),
+        running('skep-edge', id, world.isProxyUp && runsProxy && (hasOldProxy ? {} : proxy()?.TaskTemplate)),
         running('skep-edge-config', id, loader),
       ].flat(),
     );
@@ -136,6 +137,7 @@ export function aSwarm(...hosts: string[]) {
     const [, kind = '', id] = path.split('/');
     if (kind === 'networks') return callNetworks({ method, path, body } as EngineCall);
     if (kind === 'tasks') return tasks();
+    if (kind === 'info') return { SecurityOptions: world.securityOptions };
     if (kind === 'services' && method === 'GET' && ++world.serviceLists) runLoaders();
     if (kind === 'images') return inspectImage(id);
     if (kind === 'containers') return image.running ? [{ ImageID: 'sha256:running' }] : [];

@@ -105,6 +105,7 @@ describe('a proxy of skep 0.9 on a worker', () => {
     await swarm.run(5 * MINUTE, MINUTE, { image: 'caddy:2.11', mayAddLoader: false });
     Object.assign(swarm.image, { running: onManager, pulled: 'sha256:newer', digest: 'sha256:newer' });
     const node: NodeImageStore = {
+      isolatingFeature: async () => undefined,
       runningImageId: async () => 'sha256:id',
       pinnedNameOf: async (name) => (name === 'caddy:2.11' ? `${name}@sha256:old` : null),
       pullImage: async () => undefined,
@@ -133,7 +134,7 @@ describe('a proxy of skep 0.9 on a worker', () => {
 
   it('is renewed although the worker does not respond', async () => {
     const fail = () => Promise.reject(new Error('timed out'));
-    const imageAfter = await aProxy({ runningImageId: fail, pinnedNameOf: fail }, 'sha256:old');
+    const imageAfter = await aProxy({ runningImageId: fail, pinnedNameOf: fail, isolatingFeature: fail }, 'sha256:old');
     expect(await imageAfter(61 * DAY)).toBe('caddy:2.11@sha256:old');
   });
 });
@@ -141,6 +142,7 @@ describe('a proxy of skep 0.9 on a worker', () => {
 describe('a worker that joins after the digest was pinned', () => {
   const unreachable = async () => new Error('no such host');
   const aNode = (has: string | null, pullImage: NodeImageStore['pullImage']): NodeImageStore => ({
+    isolatingFeature: async () => undefined,
     runningImageId: async () => undefined,
     pinnedNameOf: async (name) => (name === has ? 'sha256:loaded' : null),
     pullImage,

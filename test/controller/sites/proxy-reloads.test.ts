@@ -349,6 +349,14 @@ describe('the loader', () => {
     expect(lists.services?.map(({ ID }) => ID)).toEqual(['web']);
   });
 
+  it('goes with a proxy that a person removes after Docker has got userns-remap', async () => {
+    const { world, lists, settle, loader, proxy, targets } = await aServingSwarm();
+    world.securityOptions.push('name=userns');
+    lists.services = lists.services?.filter(({ Spec }) => Spec.Name !== 'skep-edge') ?? [];
+    expect([unreadyRouteOf(await settle()), loader(), targets()]).toEqual([undefined, undefined, ['shop_web:80']]);
+    expect(proxy().TaskTemplate.ContainerSpec.Mounts).toHaveLength(1);
+  });
+
   it('is not added while another service mounts its volume', async () => {
     const { run, lists, loader } = aSwarm('shop.test');
     const TaskTemplate = { ContainerSpec: { Mounts: [{ Source: 'skep-edge' }] } };
@@ -419,6 +427,22 @@ describe('a proxy of skep 0.12', () => {
     const { settle, loader, restarts, proxy } = await aServingSwarm(old);
     await settle({ ...old, routes: [SHOP, WWW] });
     expect([restarts().length, loader(), proxy().TaskTemplate.ContainerSpec.Mounts.length]).toEqual([1, undefined, 1]);
+  });
+
+  it.each([
+    ['name=userns', 'userns-remap', 'manager'],
+    ['name=selinux', 'SELinux', 'worker'],
+  ])('keeps restarting for its renewals if Docker reports %s (%s) on a %s', async (option, feature, role) => {
+    const { run, world, deps, loader, restarts, proxy } = await aServingSwarm(old);
+    const worker = aSwarm();
+    (role === 'manager' ? world : worker.world).securityOptions.push(option);
+    const routes = await run(65 * DAY, DAY, { nodes: [deps.store, worker.deps.store] });
+    expect([unreadyRouteOf(routes), loader(), proxy().TaskTemplate.ContainerSpec.Mounts.length, restarts()]).toEqual([
+      undefined,
+      undefined,
+      1,
+      [`proxy restarts: shop.test has a new certificate; it cannot reload, because Docker uses ${feature} on a node`],
+    ]);
   });
 
   it('loses the loader that a downgrade has left, without a restart', async () => {
