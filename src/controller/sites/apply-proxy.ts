@@ -21,7 +21,7 @@ import {
   wantedRoutesOf,
 } from './plan-proxy.ts';
 import { RETRY_LABEL } from './proxy-service.ts';
-import { hasVolume, type ProxyApiService, type ProxyState } from './proxy-store.ts';
+import { hasVolume, objectsOf, type ProxyApiService, type ProxyState } from './proxy-store.ts';
 import { loaderSpecOf, prepareConfig, removeUnused, submitProxy, type WriteDeps } from './proxy-writes.ts';
 import { networkReasonsOf, type RestartReasons, reasonsWithoutReload } from './restart-reasons.ts';
 
@@ -231,8 +231,13 @@ async function updateLoader(
     return { state: 'postponed', rejected };
   // The image of a paused update may be what has failed.
   const image = ((isPaused(proxy) && loader) || proxy).Spec.TaskTemplate.ContainerSpec?.Image ?? '';
-  await deps.store.submitService(loaderSpecOf(image, await createFiles(), deps, isRetry), loader);
+  const spec = loaderSpecOf(image, await createFiles(), deps, isRetry);
+  await deps.store.submitService(spec, loader);
   if (changes.length > 0) deps.sink.emit('SKP335', { what: changes.map(({ text }) => text).join('; ') });
+  // If Docker rolls this update back, an earlier config that is still stored would count as the rejected one.
+  const inUse = JSON.stringify([proxy, loader?.Spec, spec]);
+  for (const config of objectsOf(state, 'config'))
+    if (!inUse.includes(`"${config.id}"`)) await deps.store.remove(config);
   return { state: 'updating', rejected };
 }
 

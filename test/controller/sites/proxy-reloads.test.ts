@@ -238,6 +238,16 @@ describe('a configuration that Caddy rejects', () => {
     expect(unreadyRouteOf(routes)).toBeUndefined();
   });
 
+  it('is not mistaken for the one before the served one, to which a rollback returns', async () => {
+    const { settle, run, world, targets } = await aServingSwarm();
+    const at = (port: number) => ({ ...SHOP, port });
+    for (const port of [81, 82]) await settle({ routes: [at(port)] });
+    world.invalidHost = 'www.test';
+    await settle({ routes: [at(82), WWW] });
+    const routes = await run(2 * STEP, STEP, { routes: [at(81)] });
+    expect([unreadyRouteOf(routes), targets()]).toEqual([undefined, ['shop_web:81']]);
+  });
+
   it('for a new certificate reports the one that is still served', async () => {
     const swarm = await aServingSwarm();
     const pem = await issue('shop.test', swarm.world.now, 365);
