@@ -6,11 +6,8 @@ import { SKEP } from '../../model/commands.ts';
 import { databaseImageOf, isOtherDatabaseImage } from '../../model/data/database-image.ts';
 import { routeNameOf, routesOf } from '../../model/sites/route.ts';
 import type { DeployPlan } from './deploy-plan.ts';
-import type { DeclaredRoutes } from './route-flags.ts';
 
 /** Compares each route with the service to which it leads. A mistake refuses a new route, and only warns about an existing one. Pure. */
-
-type DeclaredRoute = DeclaredRoutes[number];
 
 const NGINX_GUIDE = 'docs/guides/nginx.md';
 const SQL_PORTS = { PostgreSQL: 5432, MySQL: 3306, MariaDB: 3306 } as const;
@@ -47,17 +44,21 @@ function findingsOf(plan: DeployPlan) {
     // Behind a route, the project's Traefik still applies its middlewares.
     const isApplied = isTraefik(route.service, service) && route.port !== TRAEFIK_DASHBOARD_PORT;
     const { restrictions = [], external = [] } = isApplied ? {} : traefikMiddlewaresOf(service);
+    const port = containerPortOf(route.port, service);
     const mistakes = [
       ...restrictions.map(
         (label) =>
           `The route ${name} opens ${route.service} to everyone, because skep's proxy does not apply the label ${label}. To keep the restriction, route to an nginx that enforces it: see ${NGINX_GUIDE}. To serve ${route.service} without it, remove that label.`,
       ),
-      ...publishedPortMistakes(route, service),
-      ...(isDatabasePort(route, service)
+      ...(isDatabasePort(port, service)
         ? [
-            `The route ${name} leads to port ${route.port} of the database ${route.service}, but a route carries only HTTP. Route to your application instead. To reach the database from this computer, run ${SKEP.forward(request.cluster, dockerName, String(route.port))}`,
+            `The route ${name} leads to port ${route.port} of the database ${route.service}, but a route carries only HTTP. Route to your application instead. To reach the database from this computer, run ${SKEP.forward(request.cluster, dockerName, String(port))}`,
           ]
-        : []),
+        : port === route.port
+          ? []
+          : [
+              `The route ${name} names ${route.port}, which is the published port of ${route.service}, but a route needs the container's port. Pass --route ${name}=${route.service}:${port}. If the container also listens on ${route.port}, list that port under "expose".`,
+            ]),
     ];
     const doubts = external.map(
       (middleware) =>
@@ -73,22 +74,18 @@ function includesPort(range: unknown, port: number): boolean {
   return port >= Number(first) && port <= Number(last);
 }
 
-function publishedPortMistakes(route: DeclaredRoute, { ports = [], expose }: ProjectService): readonly string[] {
-  const { service, port } = route;
+/** The target behind `port` if the service only publishes that, and otherwise `port` itself. */
+function containerPortOf(port: number, { ports = [], expose }: ProjectService): number {
   const tcp = ports.filter(({ protocol = 'tcp' }) => protocol === 'tcp');
   const isContainerPort =
     tcp.some(({ target, count = 1 }) => port >= target && port < target + count) ||
     (Array.isArray(expose) && expose.some((range) => includesPort(range, port)));
   const mapping = tcp.find(({ published }) => includesPort(published, port));
-  if (!mapping || isContainerPort) return [];
-  const target = mapping.target + (mapping.count ? port - Number.parseInt(mapping.published ?? '', 10) : 0);
-  const name = routeNameOf(route);
-  return [
-    `The route ${name} names ${port}, which is the published port of ${service}, but a route needs the container's port. Pass --route ${name}=${service}:${target}. If the container also listens on ${port}, list that port under "expose".`,
-  ];
+  if (!mapping || isContainerPort) return port;
+  return mapping.target + (mapping.count ? port - Number.parseInt(mapping.published ?? '', 10) : 0);
 }
 
-function isDatabasePort({ port }: DeclaredRoute, { image = '' }: ProjectService): boolean {
+function isDatabasePort(port: number, { image = '' }: ProjectService): boolean {
   const product = databaseImageOf(image)?.product;
   return product ? SQL_PORTS[product] === port : isOtherDatabaseImage(image) && OTHER_DATABASE_PORTS.includes(port);
 }

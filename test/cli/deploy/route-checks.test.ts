@@ -37,6 +37,7 @@ describe('a new route', () => {
     ['Pass --route tool.test=tool:8025', { ports: ['8888:8025'] }, 8888],
     ['Pass --route tool.test=tool:8025', { ports: ['127.0.0.1:8887-8889:8024-8026'] }, 8888],
     ['skep forward prod myshop_tool 5432', { image: 'postgres:17' }, 5432],
+    ['skep forward prod myshop_tool 5432', { image: 'postgres:17', ports: ['5433:5432'] }, 5433],
     ['of the database', { image: 'mysql:8.4' }, 3306],
     ['of the database', { image: 'mirror.test/library/mariadb' }, 3306],
     ['of the database', { image: 'redis:7' }, 6379],
