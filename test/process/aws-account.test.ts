@@ -179,6 +179,19 @@ describe("another account's cluster of the same name", () => {
   });
 });
 
+it('skep push refuses a redirect until the controller runs skep 0.13', async () => {
+  const aws = await openEmptyAccount();
+  await aws.create('prod', `--archive ${aws.release('0.12.0')}`);
+  writeFileSync(join(aws.dir, 'clusters/shop.yml'), 'services: {web: {image: nginx}}');
+  const route = '{host: shop.test, service: web, port: 80, redirectFrom: [www.shop.test]}';
+  const fields = `  https: {acme: {email: ops@shop.test}}\n  stacks: [{name: shop, compose: [shop.yml], routes: [${route}]}]\n`;
+  writeFileSync(specFile(aws), specOf(aws).replace(/^spec:\n/m, `spec:\n${fields}`));
+  const refused = await aws.run('push');
+  expect(refused).toEqual({ code: 2, text: expect.stringContaining('needs skep 0.13') });
+  await runAdvice(refused.text, SKEP.install('prod'), () => install(aws, '0.13.0'));
+  expect(await aws.run('push')).toMatchObject({ code: 0 });
+});
+
 it('a spec without an account ID names the account of credentials that lead to no cluster', async () => {
   const own = await openEmptyAccount();
   await own.create('prod', `--archive ${own.release('0.7.0')}`);

@@ -1,10 +1,13 @@
 import { badInput, EXIT } from '../../base/exit.ts';
+import { isNewerMinor } from '../../base/versions.ts';
 import { bucketDestination } from '../../install/aws/bucket-files.ts';
 import { assertSameVpc } from '../../install/aws/identity.ts';
 import { findControllerStack, type Launcher, missingStackError, resourcesOf } from '../../install/aws/launcher.ts';
+import { versionOfRelease } from '../../install/managers/release-source.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
+import { hasPathsOrRedirects } from '../../model/sites/route.ts';
 import type { FileDestination } from '../../spec-files/delivery/destination.ts';
 import { pushFiles } from '../../spec-files/delivery/push.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
@@ -65,13 +68,26 @@ export function withBucket<T>(
   );
 }
 
+/** An older controller would reject the whole spec. */
+async function assertReadsRoutes({ document }: LocatedSpec, launcher: Launcher): Promise<void> {
+  if (!document.spec || !hasPathsOrRedirects(document.spec)) return;
+  const release = (await findControllerStack(launcher))?.parameters.Release;
+  const version = release && versionOfRelease(release);
+  if (version && isNewerMinor('0.13', version))
+    throw badInput(
+      `A route with a path or a redirect needs skep 0.13, and the controller of ${launcher.cluster} runs skep ${version}. Nothing was sent. To upgrade the controller: ${SKEP.install(launcher.cluster)}`,
+    );
+}
+
 async function push(
   located: LocatedSpec,
   destination: FileDestination,
   { settings, ...options }: PushOptions,
-  { cluster, by, paths }: Launcher,
+  launcher: Launcher,
   context: CliContext,
 ): Promise<void> {
+  const { cluster, by, paths } = launcher;
+  await assertReadsRoutes(located, launcher);
   const request = {
     cluster,
     located,
