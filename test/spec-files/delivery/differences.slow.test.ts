@@ -332,14 +332,16 @@ describe.each([
     expect([controller.file(RULE), await shop.differences()]).toEqual(['', '']);
   });
 
-  it('is deleted together with a change of its entry', async () => {
+  it('is named, and not deleted, by a release that changes its entry', async () => {
     const { controller, shop } = await aShopWithRules();
     shop.git('rm', `clusters/${RULE}`);
     shop.write('demo.yaml', shop.text().replaceAll('601s', '602s'));
     shop.commit();
     const job = controller.job('shop');
-    expect([await job.release(), controller.file(RULE)]).toEqual([SILENT, '']);
-    expect(job.planned()).toContain(`file ${RULE}`);
+    expect([await job.release(), controller.file(RULE)]).toEqual([note(/not send .*b.yml \(/), RULE]);
+    expect(job.planned()).not.toContain(`file ${RULE}`);
+    await runAdvice(await job.differences(), 'skep push demo', () => job.push());
+    expect(controller.file(RULE)).toBe('');
   });
 
   it('is removed by a reverted copy if an abandoned branch has sent it, unless git ignores it', async () => {

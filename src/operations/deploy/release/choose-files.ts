@@ -4,14 +4,14 @@ import { CliError } from '../../../base/exit.ts';
 import type { FileSet } from '../../../model/installed/file-set.ts';
 import type { Paths } from '../../../model/paths.ts';
 import { isReleased } from '../../../model/stack-source.ts';
-import { specsPath } from '../../../spec-files/delivery/cluster-files.ts';
+import { encodeFile, filterFiles, projectPath, specsPath } from '../../../spec-files/delivery/cluster-files.ts';
 import { unseenPaths } from '../../../spec-files/delivery/overwrite-check.ts';
 import { differingFilesOf } from '../../../spec-files/delivery/parts/differing-files.ts';
 import type { Sent } from '../../../spec-files/delivery/parts/explain-merge.ts';
-import { withoutFilesOf } from '../../../spec-files/delivery/parts/merge-files.ts';
+import { withKeptFiles, withoutFilesOf } from '../../../spec-files/delivery/parts/merge-files.ts';
 import { partsWith, type SpecMerge } from '../../../spec-files/delivery/parts/merge-spec.ts';
 import { originsIn } from '../../../spec-files/delivery/parts/origins.ts';
-import { partsOf, stackOf } from '../../../spec-files/delivery/parts/spec-parts.ts';
+import { ABSENT, partsOf, stackOf } from '../../../spec-files/delivery/parts/spec-parts.ts';
 import { entryIn } from '../../../spec-files/delivery/releases.ts';
 import type { LocatedSpec } from '../../../spec-files/spec-files.ts';
 
@@ -47,11 +47,17 @@ export async function chooseSpecFiles(
   const { changed, missing } = await compare(withoutFilesOf(hasNoFiles, local));
   const parts = partsWith(merge, 'send');
   const travelling = parts.length > 0 ? await compare(withFilesOf(parts, merged, remote)) : none;
-  const unseen =
-    travelling.changed.length > 0
-      ? await unseenPaths(local.document.name ?? '', set, travelling.after, paths, caller)
-      : [];
-  const sent = travelling.changed.filter((path) => !unseen.includes(path));
+  const cluster = local.document.name ?? '';
+  const unseen = travelling.changed.length > 0 ? await unseenPaths(cluster, set, travelling.after, paths, caller) : [];
+  const deleted = travelling.changed.filter((path) => travelling.after[path] === ABSENT);
+  const written = travelling.changed.filter((path) => !unseen.includes(path) && !deleted.includes(path));
+  const files = {
+    [projectPath(paths.specs, merged.file.path)]: encodeFile(merged.file.text),
+    ...filterFiles(travelling.after, (path) => written.includes(path)),
+  };
+  // A release deletes no file that is still in use, because the controller may keep its version of the file that refers to it.
+  const remaining = deleted.length > 0 ? withKeptFiles(files, pushed.files, cluster) : {};
+  const sent = [...written, ...deleted.filter((path) => !(path in remaining))];
   const kept = [...changed, ...missing].filter((path) => !sent.includes(path));
   if (kept.length === 0) return { sent: sent.map(specsPath), kept: [] };
   const originOf = originsIn(pushed, remote);

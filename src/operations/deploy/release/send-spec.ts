@@ -5,7 +5,6 @@ import { isSameJson } from '../../../model/same-json.ts';
 import { filterFiles, projectPath } from '../../../spec-files/delivery/cluster-files.ts';
 import { ignoredPaths } from '../../../spec-files/delivery/git/work-tree.ts';
 import { unseenPaths } from '../../../spec-files/delivery/overwrite-check.ts';
-import { withoutDeletedFiles } from '../../../spec-files/delivery/parts/differing-files.ts';
 import { outdatedPartsOf } from '../../../spec-files/delivery/parts/explain-merge.ts';
 import { rememberMerge } from '../../../spec-files/delivery/parts/last-merge.ts';
 import { withKeptFiles } from '../../../spec-files/delivery/parts/merge-files.ts';
@@ -81,12 +80,11 @@ export async function specPublicationOf(
   const ignored = names.length > 0 ? await ignoredPaths(paths.specs, names, caller).catch(() => []) : [];
   const unseen = set ? await unseenPaths(cluster, set, { ...before, ...changed }, paths, caller) : [];
   const kept = filterFiles(before, (path) => [...ignored, ...unseen].includes(path));
-  const remaining = set && merge ? await withoutDeletedFiles(withOwnFiles, set, paths, caller) : before;
   const isFullyMerged =
     merge && partsWith(merge, 'keep', 'protect').length > 0 && partsWith(merge, 'skip').length === 0;
   return {
     merged: isFullyMerged ? localSpecAfter(choice, sent.file.text).document.spec : null,
-    project: withKeptFiles({ ...files, ...kept }, remaining, cluster),
+    project: withKeptFiles({ ...files, ...kept }, before, cluster),
     spec: { isCommitted: sent.file.text === local.file.text && keptFiles.length === 0, isOwn: !merge?.kept.length },
   };
 }
