@@ -27,7 +27,7 @@ import { gitSourceIn } from './git/source.ts';
 import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
 import { rememberPush } from './last-push.ts';
 import { assertNoUnseenPush } from './overwrite-check.ts';
-import { withoutDeletedFiles } from './parts/differing-files.ts';
+import { retainedFilesOf } from './parts/differing-files.ts';
 import { assertMergeable, describeKeptParts, outdatedPartsOf, takeCommandOf } from './parts/explain-merge.ts';
 import { rememberMerge } from './parts/last-merge.ts';
 import { compareWithDirectory, withKeptFiles, withoutFilesOf } from './parts/merge-files.ts';
@@ -127,9 +127,11 @@ async function tryPush(
   const sent = isMerged && merge?.decisions.length === kept.length ? merge.remote : (merge?.merged ?? located);
   const withOwnFiles = withoutFilesOf((part) => kept.includes(part), sent);
   const local = await projectFilesToPush(withOwnFiles, before, git !== null, paths, caller);
-  const project = isMerged
-    ? withKeptFiles(local, await withoutDeletedFiles(withOwnFiles, current, paths, caller), cluster)
-    : { ...pushedFilesOfBranch(current, cluster), ...local };
+  const staying = merge && (await retainedFilesOf(withOwnFiles, current, isMerged, paths, caller));
+  const project =
+    staying && (isMerged || staying.lacking.length > 0)
+      ? withKeptFiles(local, staying.files, cluster)
+      : { ...pushedFilesOfBranch(current, cluster), ...local };
   const converted = git === null ? convertedReleases(current, sent) : {};
   const removed = removedStacks(remote, sent);
   if (!force) {
@@ -164,7 +166,11 @@ async function tryPush(
     );
   const overridden = Object.keys(own).filter((path) => current.git?.files[path] !== undefined);
   const retained = sent.document.spec?.spec.deletionPolicy === 'Retain' ? removed : [];
+  const lacking = staying?.lacking.filter((path) => path in project).map(specsPath) ?? [];
   const notes = [
+    ...(lacking.length > 0
+      ? [`The controller keeps these files, which this checkout lacks: ${lacking.join(', ')}`]
+      : []),
     ...(merge && isMerged ? await describeKept(merge, differing, paths) : []),
     ...(findOutsideLinks(located, paths.specs)?.warnings ?? []),
   ];

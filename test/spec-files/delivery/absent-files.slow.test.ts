@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { aSharedController, type Checkout, MON_FILE } from './support/projects.ts';
 
-const [RULE, CONFIG] = ['stacks/mon/rules/more/b.yml', 'stacks/mon/c.conf'];
+const [RULE, CONFIG, USERS] = ['stacks/mon/rules/more/b.yml', 'stacks/mon/c.conf', 'stacks/mon/rules/htpasswd'];
 const stackWith = (tag: number, config = 'c.conf'): string =>
   `services: {web: {image: "web:${tag}", configs: [c], volumes: ["./rules:/etc/rules:ro"]}}\nconfigs: {c: {file: "${config}"}}\n`;
 
@@ -52,5 +52,45 @@ describe('a release that sends the entry of a stack with files', () => {
     editEntry(shop);
     expect([(await shop.release()).output, controller.file(CONFIG)]).toEqual(['', '']);
     expect(shop.planned()).toContain(`file ${CONFIG}`);
+  });
+});
+
+describe.each([
+  ['one repository', false],
+  ['two repositories', true],
+])('a file of a mounted directory, with %s', (_, isShared) => {
+  it('stays and is named if a sparse checkout lacks it', async () => {
+    const { controller } = await aShop(isShared);
+    const clone = controller.clone('shop');
+    clone.git('sparse-checkout', 'set', 'clusters/stacks/mon/rules/other');
+    const lines = await clone.differences();
+    const { isRefused, output } = await clone.push();
+    expect([isRefused, controller.file(RULE)]).toEqual([false, RULE]);
+    expect(output).toMatch(/keeps .*more\/b.yml/);
+    expect(lines).toMatch(/^demo: .*more\/b.yml.* not compared[^\n]*$/);
+  });
+
+  it('stays and is named if its submodule is not checked out', async () => {
+    const { controller } = await aShop(isShared, (shop) => {
+      shop.git('-C', 'clusters/stacks/mon/rules/more', 'init');
+      shop.git('-C', 'clusters/stacks/mon/rules/more', 'add', '--all');
+      shop.git('-C', 'clusters/stacks/mon/rules/more', 'commit', '--message', 'Rules');
+    });
+    const job = controller.job('shop');
+    expect((await job.release()).output).toContain('more/b.yml');
+    const lines = await job.differences();
+    expect([(await job.push()).isRefused, controller.file(RULE)]).toEqual([false, RULE]);
+    expect(lines).toMatch(/^demo: .*more\/b.yml.* not compared[^\n]*$/);
+  });
+
+  it('stays if git ignores it, and a clone without it releases and then pushes', async () => {
+    const { controller, shop } = await aShop(isShared, (first) => {
+      first.write('.gitignore', 'htpasswd\n');
+      first.write(USERS, 'ann');
+    });
+    editEntry(shop);
+    const job = controller.job('shop');
+    await job.release();
+    expect([(await job.push()).isRefused, controller.file(USERS)]).toEqual([false, 'ann']);
   });
 });

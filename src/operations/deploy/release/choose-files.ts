@@ -37,14 +37,14 @@ export async function chooseSpecFiles(
 ): Promise<SpecFileChoice> {
   const { local, remote, merged, pushed } = merge;
   // A file that cannot be sent stops only the release that would send it, at its publication.
-  const none = { changed: [], missing: [], after: pushed.files };
+  const none = { changed: [], missing: [], omitted: [], after: pushed.files };
   const compare = (spec: LocatedSpec) =>
     differingFilesOf(spec, pushed.files, paths, caller).catch((error) =>
       error instanceof CliError ? none : Promise.reject(error),
     );
   // The files of an entry that the controller lacks, or has as a released one, need no mention: that entry is named itself.
   const hasNoFiles = (part: string) => !partsOf(remote).has(part) || isReleased(entryIn(remote, stackOf(part) ?? ''));
-  const { changed, missing } = await compare(withoutFilesOf(hasNoFiles, local));
+  const { changed, missing, omitted } = await compare(withoutFilesOf(hasNoFiles, local));
   const parts = partsWith(merge, 'send');
   const travelling = parts.length > 0 ? await compare(withFilesOf(parts, merged, remote)) : none;
   const cluster = local.document.name ?? '';
@@ -58,7 +58,7 @@ export async function chooseSpecFiles(
   // A release deletes no file that is still in use, because the controller may keep its version of the file that refers to it.
   const remaining = deleted.length > 0 ? withKeptFiles(files, pushed.files, cluster) : {};
   const sent = [...written, ...deleted.filter((path) => !(path in remaining))];
-  const kept = [...changed, ...missing].filter((path) => !sent.includes(path));
+  const kept = [...changed, ...missing, ...omitted].filter((path) => !sent.includes(path));
   if (kept.length === 0) return { sent: sent.map(specsPath), kept: [] };
   const originOf = originsIn(pushed, remote);
   return { sent: sent.map(specsPath), kept: kept.map((path) => ({ part: specsPath(path), origin: originOf(path) })) };

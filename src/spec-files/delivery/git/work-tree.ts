@@ -68,6 +68,15 @@ export async function ignoredPaths(
   return files.filter(({ entry, target }) => isIgnored(entry) || isIgnored(target)).map(({ path }) => path);
 }
 
+/** Like `ignoredPaths`, but outside of a work tree nothing is ignored. */
+export async function ignoredAmong(
+  specs: string,
+  paths: readonly string[],
+  caller: Caller,
+): Promise<readonly string[]> {
+  return paths.length > 0 ? ignoredPaths(specs, paths, caller).catch(() => []) : [];
+}
+
 /** These file set paths as a checkout of `commit` would have them. Lacks those that are not in the commit. */
 export async function filesAt(specs: string, commit: string, paths: readonly string[], caller: Caller): Promise<Files> {
   const { root, files } = await locate(specs, paths, caller);

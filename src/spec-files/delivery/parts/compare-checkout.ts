@@ -25,9 +25,10 @@ import { partsOf, stackOf } from './spec-parts.ts';
  * - `take`: the history must first have the controller's version.
  * - `takeOther`: the same, for what another repository has sent.
  * - `missing`: a file that the checkout lacks, although the spec refers to it.
+ * - `omitted`: a file that a sparse checkout or an empty submodule lacks.
  * - `unlisted`: an entry that this file has never had or deleted, such as that of a preview.
  */
-export type Remedy = 'push' | 'pull' | 'replace' | 'take' | 'takeOther' | 'missing' | 'unlisted';
+export type Remedy = 'push' | 'pull' | 'replace' | 'take' | 'takeOther' | 'missing' | 'omitted' | 'unlisted';
 
 export interface CheckoutDifference extends Sent {
   readonly remedy: Remedy;
@@ -95,8 +96,8 @@ function remedyOf(
 
 async function compareFiles(merge: SpecMerge, paths: Paths, caller: Caller): Promise<readonly CheckoutDifference[]> {
   const { local, remote, pushed } = merge;
-  const { changed, missing } = await differingFilesOf(local, pushed.files, paths, caller);
-  if (changed.length + missing.length === 0) return [];
+  const { changed, missing, omitted } = await differingFilesOf(local, pushed.files, paths, caller);
+  if (changed.length + missing.length + omitted.length === 0) return [];
   const staying = partsWith(merge, 'keep', 'refuse');
   const travelling = await differingFilesOf(
     withoutFilesOf((part) => staying.includes(part), local),
@@ -109,12 +110,12 @@ async function compareFiles(merge: SpecMerge, paths: Paths, caller: Caller): Pro
   const originOf = originsIn(pushed, remote);
   const releases = releaseHeadsIn(pushed.files, remote);
   const { senderOf } = await ownershipOf(releases, ancestryOf(paths.specs, caller), paths.specs, caller);
-  const differences = missing.map((file): CheckoutDifference => {
+  const differences = [...missing, ...omitted].map((file): CheckoutDifference => {
     return {
       part: specsPath(file),
       file,
       origin: originOf(file),
-      remedy: 'missing',
+      remedy: omitted.includes(file) ? 'omitted' : 'missing',
       blocksPush: false,
       isPushed: false,
     };

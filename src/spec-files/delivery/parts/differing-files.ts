@@ -19,7 +19,9 @@ import {
   specsPath,
   usesSops,
 } from '../cluster-files.ts';
-import { ignoredPaths } from '../git/work-tree.ts';
+import { omittedPaths } from '../git/absent-files.ts';
+import { ignoredAmong } from '../git/work-tree.ts';
+import { readLastPush } from '../last-push.ts';
 import { unseenPaths } from '../overwrite-check.ts';
 import { entryIn } from '../releases.ts';
 import { historyOf } from './history.ts';
@@ -36,6 +38,8 @@ interface DifferingFiles {
   readonly changed: readonly string[];
   /** The files that this directory lacks, although the spec refers to them. Every command leaves the controller its copy. */
   readonly missing: readonly string[];
+  /** The files of mounted directories that git has not checked out. See `omittedPaths`. */
+  readonly omitted: readonly string[];
   /** The controller's files with the changes of `changed`, for `unseenPaths`. */
   readonly after: Files;
 }
@@ -67,9 +71,11 @@ export async function differingFilesOf(
   const { files } = collected;
   const specFile = projectPath(specs, local.file.path);
   const written = Object.keys(files).filter((path) => path !== specFile && files[path] !== pushed[path]);
-  const deleted = await deletedFilesOf(local, collected, pushed, specs, caller);
+  const unused = await unusedFilesOf(local, collected, pushed, specs, caller);
+  const omitted = await omittedPaths(specs, unused, caller);
+  const deleted = unused.filter((path) => !omitted.includes(path));
   const candidates = [...written, ...collected.missing.filter((path) => path in pushed)];
-  if (candidates.length + deleted.length === 0) return { changed: [], missing: [], after: pushed };
+  if (candidates.length + deleted.length === 0) return { changed: [], missing: [], omitted, after: pushed };
 
   const available = { ...pushed, ...files };
   const entries = withFallback(diskEntries(specs), entriesIn(pushed, specs));
@@ -91,41 +97,53 @@ export async function differingFilesOf(
   return {
     changed: [...Object.keys(sent), ...deleted],
     missing: compared.filter((path) => !(path in files)),
+    omitted,
     after: { ...markDeleted(pushed, deleted), ...sent },
   };
 }
 
 /**
- * The controller's files without those that this directory has seen and deleted. `withKeptFiles` would otherwise take such a
- * file back into its mounted directory.
- * @param spec refers only to the files that the command sends
+ * The controller's files that a push leaves in their mounted directories, although this directory lacks them.
+ * @param spec refers only to the files that the push sends
+ * @param isMerged the push deletes only what this directory has seen and deleted. Otherwise it is refused for an unseen file
+ * @returns `lacking`: those that the checkout is not expected to have
  */
-export async function withoutDeletedFiles(spec: LocatedSpec, set: FileSet, paths: Paths, caller: Caller) {
-  const pushed = set.pushed?.files ?? {};
-  const deleted = await deletedFilesOf(
-    spec,
-    collectClusterFiles(spec, paths.specs, pushed),
-    pushed,
-    paths.specs,
-    caller,
-  );
-  if (deleted.length === 0) return pushed;
-  const unseen = await unseenPaths(spec.document.name ?? '', set, markDeleted(pushed, deleted), paths, caller);
-  return filterFiles(pushed, (path) => !deleted.includes(path) || unseen.includes(path));
+export async function retainedFilesOf(
+  spec: LocatedSpec,
+  set: FileSet,
+  isMerged: boolean,
+  paths: Paths,
+  caller: Caller,
+): Promise<{ readonly files: Files; readonly lacking: readonly string[] }> {
+  const [cluster, pushed] = [spec.document.name ?? '', set.pushed?.files ?? {}];
+  const collected = collectClusterFiles(spec, paths.specs, pushed);
+  const absent = absentPathsOf(collected, pushed);
+  const omitted = await omittedPaths(paths.specs, absent, caller);
+  if (!isMerged) {
+    const own = (await readLastPush(cluster, paths, pushed))?.own ?? {};
+    const foreign = absent.filter((path) => !(path in own || omitted.includes(path)));
+    const lacking = [...omitted, ...(await ignoredAmong(paths.specs, foreign, caller))];
+    return { files: filterFiles(pushed, (path) => lacking.includes(path)), lacking };
+  }
+  const unused = await unusedFilesOf(spec, collected, pushed, paths.specs, caller);
+  const deleted = unused.filter((path) => !omitted.includes(path));
+  const unseen = await unseenPaths(cluster, set, markDeleted(pushed, deleted), paths, caller);
+  return { files: filterFiles(pushed, (path) => !deleted.includes(path) || unseen.includes(path)), lacking: omitted };
 }
 
+const absentPathsOf = ({ files, missing }: ClusterFiles, pushed: Files): readonly string[] =>
+  Object.keys(pushed).filter((path) => isProjectPath(path) && !(path in files || missing.includes(path)));
+
 /** The files that the controller has only for the stacks of `local`, and that these no longer use here. */
-async function deletedFilesOf(
+async function unusedFilesOf(
   local: LocatedSpec,
-  { files, missing }: ClusterFiles,
+  collected: ClusterFiles,
   pushed: Files,
   specs: string,
   caller: Caller,
 ): Promise<readonly string[]> {
   const parts = (local.document.spec?.spec.stacks ?? []).flatMap((one) => (isReleased(one) ? [] : entryPart(one.name)));
-  const unused = Object.keys(pushed).filter(
-    (path) => isProjectPath(path) && !(path in files || missing.includes(path)),
-  );
+  const unused = absentPathsOf(collected, pushed);
   const remote = parts.length > 0 && unused.length > 0 && specIn(pushed, local.document.name ?? '', specs);
   if (!remote) return [];
   const [read, entries] = [readerOf(pushed, specs), entriesIn(pushed, specs)];
@@ -141,7 +159,6 @@ async function deletedFilesOf(
 
 async function withoutIgnoredOrEncrypted(paths: readonly string[], files: Files, specs: string, caller: Caller) {
   const plain = paths.filter((path) => !usesSops({ content: files[path] ?? '' }));
-  // Outside of a work tree, nothing is ignored.
-  const ignored = plain.length > 0 ? await ignoredPaths(specs, plain, caller).catch((): readonly string[] => []) : [];
+  const ignored = await ignoredAmong(specs, plain, caller);
   return plain.filter((path) => !ignored.includes(path));
 }

@@ -63,6 +63,11 @@ export function describeDifferences(
       (names) =>
         `The controller still uses ${names}, which this checkout lacks but refers to. Restore that, or remove the reference and run: ${push}`,
     ),
+    ...line(
+      'omitted',
+      (names) =>
+        `The controller's ${names} was not compared, because this sparse checkout or an empty git submodule lacks that. A push keeps it.`,
+    ),
     ...line('push', (names) => {
       const step = blockers.length > 0 ? `First resolve ${blockers.join(', ')}, and then run` : 'To send your version';
       return `This checkout is newer than the controller's ${names}. ${step}: ${push}`;
