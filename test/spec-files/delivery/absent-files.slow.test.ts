@@ -83,6 +83,18 @@ describe.each([
     expect(lines).toMatch(/^demo: .*more\/b.yml.* not compared[^\n]*$/);
   });
 
+  it("stays if only the sender's clone ignores it", async () => {
+    const { controller } = await aShop(isShared, (shop) => {
+      shop.write('../.git/info/exclude', 'htpasswd\n');
+      shop.write(USERS, 'ann');
+    });
+    const job = controller.job('shop');
+    const lines = await job.differences();
+    await job.push();
+    expect(controller.file(USERS)).toBe('ann');
+    expect(lines).toMatch(/another version of .*htpasswd/);
+  });
+
   it('stays if git ignores it, and a clone without it releases and then pushes', async () => {
     const { controller, shop } = await aShop(isShared, (first) => {
       first.write('.gitignore', 'htpasswd\n');
