@@ -106,3 +106,24 @@ describe.each([
     expect([(await job.push()).isRefused, controller.file(USERS)]).toEqual([false, 'ann']);
   });
 });
+
+describe('a stack with a submodule', () => {
+  it('does not make the status compare the files that git ignores', async () => {
+    const inModule = (shop: Checkout, ...args: string[]) => shop.git('-C', 'clusters/stacks/mon/rules/more', ...args);
+    const { controller, shop } = await aShop(false, (first) => {
+      first.write('.gitignore', 'htpasswd\n');
+      first.write(USERS, 'ann');
+      inModule(first, 'init');
+      inModule(first, 'add', '--all');
+      inModule(first, 'commit', '--message', 'Rules');
+    });
+    shop.write(USERS, 'ben');
+    shop.write(RULE, 'new');
+    inModule(shop, 'commit', '--all', '--message', 'Rules');
+    editEntry(shop);
+    const lines = await shop.differences();
+    await shop.release();
+    expect([controller.file(RULE), controller.file(USERS)]).toEqual(['new', 'ann']);
+    expect(lines).not.toContain('htpasswd');
+  });
+});

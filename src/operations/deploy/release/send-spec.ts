@@ -3,7 +3,7 @@ import type { Files } from '../../../model/installed/file-set.ts';
 import type { Paths } from '../../../model/paths.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import { filterFiles, projectPath } from '../../../spec-files/delivery/cluster-files.ts';
-import { ignoredPaths } from '../../../spec-files/delivery/git/work-tree.ts';
+import { ignoredAmong } from '../../../spec-files/delivery/git/work-tree.ts';
 import { unseenPaths } from '../../../spec-files/delivery/overwrite-check.ts';
 import { outdatedPartsOf } from '../../../spec-files/delivery/parts/explain-merge.ts';
 import { rememberMerge } from '../../../spec-files/delivery/parts/last-merge.ts';
@@ -75,9 +75,7 @@ export async function specPublicationOf(
     files,
     (path) => path !== specFile && path in before && before[path] !== files[path],
   );
-  const names = Object.keys(changed);
-  // Outside of a work tree, nothing is ignored.
-  const ignored = names.length > 0 ? await ignoredPaths(paths.specs, names, caller).catch(() => []) : [];
+  const ignored = await ignoredAmong(paths.specs, Object.keys(changed), caller);
   const unseen = set ? await unseenPaths(cluster, set, { ...before, ...changed }, paths, caller) : [];
   const kept = filterFiles(before, (path) => [...ignored, ...unseen].includes(path));
   const isFullyMerged =

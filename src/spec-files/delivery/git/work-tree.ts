@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative, sep } from 'node:path';
-import { askIgnored, fileAt, gitOutput } from '../../../base/ask-git.ts';
+import { askIgnored, fileAt, gitOutput, realPathOf, repositoryOf } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import { badInput, CliError } from '../../../base/exit.ts';
 import { runGit } from '../../../base/git.ts';
@@ -68,13 +68,19 @@ export async function ignoredPaths(
   return files.filter(({ entry, target }) => isIgnored(entry) || isIgnored(target)).map(({ path }) => path);
 }
 
-/** Like `ignoredPaths`, but outside of a work tree nothing is ignored. */
+/** Like `ignoredPaths`, but outside of a work tree and inside of a submodule, nothing is ignored. */
 export async function ignoredAmong(
   specs: string,
   paths: readonly string[],
   caller: Caller,
 ): Promise<readonly string[]> {
-  return paths.length > 0 ? ignoredPaths(specs, paths, caller).catch(() => []) : [];
+  if (paths.length === 0 || repositoryOf(realPathOf(specs)) === null) return [];
+  const ignored = await ignoredPaths(specs, paths, caller).catch(() => null);
+  if (ignored || paths.length === 1) return ignored ?? [];
+  // One path in a submodule makes git refuse the whole question.
+  const found: string[] = [];
+  for (const path of paths) found.push(...(await ignoredAmong(specs, [path], caller)));
+  return found;
 }
 
 /** These file set paths as a checkout of `commit` would have them. Lacks those that are not in the commit. */
