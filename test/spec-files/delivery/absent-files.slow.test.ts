@@ -127,3 +127,13 @@ describe('a stack with a submodule', () => {
     expect(lines).not.toContain('htpasswd');
   });
 });
+
+describe('a release that cannot compare the files of another stack', () => {
+  it('says so', async () => {
+    const { controller, shop } = await aShop(false);
+    shop.write(MON_FILE, stackWith(2, '../../../c.conf'));
+    shop.commit();
+    const result = await controller.job('shop').release();
+    expect(result).toEqual({ isRefused: false, output: expect.stringMatching(/were not compared .*c\.conf/) });
+  });
+});

@@ -26,6 +26,8 @@ interface SpecFileChoice {
   readonly sent: readonly string[];
   /** The controller has another version or none, and that stays so. */
   readonly kept: readonly Sent[];
+  /** For the plan, if the files could not be compared. */
+  readonly lines: readonly string[];
 }
 
 /** Omits secrets, as `differingFilesOf` does. */
@@ -38,10 +40,13 @@ export async function chooseSpecFiles(
   const { local, remote, merged, pushed } = merge;
   // A file that cannot be sent stops only the release that would send it, at its publication.
   const none = { changed: [], missing: [], omitted: [], after: pushed.files };
+  let lines: readonly string[] = [];
   const compare = (spec: LocatedSpec) =>
-    differingFilesOf(spec, pushed.files, paths, caller).catch((error) =>
-      error instanceof CliError ? none : Promise.reject(error),
-    );
+    differingFilesOf(spec, pushed.files, paths, caller).catch((error) => {
+      if (!(error instanceof CliError)) throw error;
+      lines = [`The files of ${local.file.shown} were not compared with the controller's: ${error.message}`];
+      return none;
+    });
   // The files of an entry that the controller lacks, or has as a released one, need no mention: that entry is named itself.
   const hasNoFiles = (part: string) => !partsOf(remote).has(part) || isReleased(entryIn(remote, stackOf(part) ?? ''));
   const { changed, missing, omitted } = await compare(withoutFilesOf(hasNoFiles, local));
@@ -59,7 +64,11 @@ export async function chooseSpecFiles(
   const remaining = deleted.length > 0 ? withKeptFiles(files, pushed.files, cluster) : {};
   const sent = [...written, ...deleted.filter((path) => !(path in remaining))];
   const kept = [...changed, ...missing, ...omitted].filter((path) => !sent.includes(path));
-  if (kept.length === 0) return { sent: sent.map(specsPath), kept: [] };
+  if (kept.length === 0) return { sent: sent.map(specsPath), kept: [], lines };
   const originOf = originsIn(pushed, remote);
-  return { sent: sent.map(specsPath), kept: kept.map((path) => ({ part: specsPath(path), origin: originOf(path) })) };
+  return {
+    sent: sent.map(specsPath),
+    kept: kept.map((path) => ({ part: specsPath(path), origin: originOf(path) })),
+    lines,
+  };
 }

@@ -107,11 +107,14 @@ export async function chooseSpec(
     keptFiles: files.kept,
     ...(images.length > 0 && { images: Object.fromEntries(images) }),
     sentLines: sent.length > 0 && fields.length > 0 ? [`Also sends ${local.file.shown}:`, ...fields] : [],
-    lines: describeKeptParts(merge, {
-      takeCommand: offersCopy ? await takeCommandOf(merge, paths) : null,
-      stack,
-      files: files.kept,
-    }),
+    lines: [
+      ...describeKeptParts(merge, {
+        takeCommand: offersCopy ? await takeCommandOf(merge, paths) : null,
+        stack,
+        files: files.kept,
+      }),
+      ...files.lines,
+    ],
   };
 }
 
