@@ -67,7 +67,8 @@ describe('skep create --provider aws', () => {
     expect(await aws.create('prod', '--instance-type m7g.large')).toMatchObject({ code: 0 });
     const spec = readFileSync(join(aws.dir, 'clusters/prod.yaml'), 'utf8');
     expect(spec.replace(/[0-9a-fA-F]{12,}/g, 'ID')).toMatchInlineSnapshot(`
-      "apiVersion: skep/v1alpha1
+      "# yaml-language-server: $schema=../.skep/clusterspec.json
+      apiVersion: skep/v1alpha1
       kind: ClusterSpec
       metadata:
         name: prod
