@@ -10,17 +10,76 @@ import type { DeclaredStack, ObservedStack } from '../../src/model/stack.ts';
 import { decodeFile, encodeFile, specIn } from '../../src/spec-files/delivery/cluster-files.ts';
 import { objectDestination } from '../../src/spec-files/delivery/destination.ts';
 import { UnusableCommit } from '../../src/spec-files/delivery/git/failure.ts';
+import { fileSetTarget } from '../../src/spec-files/delivery/git/file-set-target.ts';
+import { createGitFollower } from '../../src/spec-files/delivery/git/follow.ts';
 import { UnseenPush } from '../../src/spec-files/delivery/overwrite-check.ts';
 import { withKeptFiles } from '../../src/spec-files/delivery/parts/merge-files.ts';
 import { pushFiles } from '../../src/spec-files/delivery/push.ts';
 import { assertCommitKeepsReleases } from '../../src/spec-files/delivery/release-check.ts';
 import { findClusterSpec } from '../../src/spec-files/find-spec.ts';
 import { put, specText, temporaryDirectory } from '../controller/loop/support/specs.ts';
+import { createOrigin } from '../spec-files/delivery/support/git-origin.ts';
 import { aDesired } from '../support/planner/builders.ts';
 
+const env = { PATH: process.env.PATH, GIT_CONFIG_GLOBAL: '/dev/null' };
+const caller = { env, clock: systemClock, signal: new AbortController().signal };
+
+/** The files of the cluster `demo`, as its controller stores them. */
+function aController() {
+  let set: FileSet = { sequence: 1, git: null, pushed: null };
+  async function putSet(next: FileSet): Promise<boolean> {
+    set = next;
+    return true;
+  }
+  const destination = objectDestination({ name: 'm1', get: async () => ({ set, etag: '' }), put: putSet }, systemClock);
+  async function pushFrom(home: string, by: string) {
+    const paths = { specs: join(home, by), status: join(home, `${by}-status`), state: join(home, `${by}-state`) };
+    const request = { cluster: 'demo', located: await findClusterSpec('demo', paths), settings: {}, force: false, by };
+    return pushFiles(destination, request, paths, caller);
+  }
+  return { destination, pushFrom, read: (path: string) => decodeFile(filesOf(set)[`project/${path}`]) };
+}
+
+describe('a push from a file with two clusters', () => {
+  it.each([
+    ['first', [specText('demo'), specText('other')]],
+    ['second', [specText('other'), specText('demo')]],
+  ])('sends the %s cluster only its own spec', async (_, specs) => {
+    const home = temporaryDirectory();
+    const { pushFrom, read } = aController();
+    await put(join(home, 'ana/clusters.yaml'), specs.join('---\n'));
+    await pushFrom(home, 'ana');
+    expect(read('clusters.yaml')).toContain(specText('demo'));
+    expect(read('clusters.yaml')).not.toContain('other');
+  });
+});
+
+describe('a commit that stops tracking a secret and ignores it', () => {
+  it('puts the pushed version into effect, not the one that git had', async () => {
+    const home = temporaryDirectory();
+    const { destination, read } = aController();
+    const origin = await createOrigin(join(home, 'origin'));
+    await origin.commit({
+      'demo.yaml': `${specText('demo', 0)}  stacks: [{name: shop, compose: [shop.yaml]}]\n`,
+      'shop.yaml': 'secrets: {password: {file: password.txt}}',
+      'password.txt': 'leaked',
+    });
+    const source = { url: origin.url, branch: 'main', path: 'clusters', knownHosts: '' };
+    const files = { 'git.json': encodeFile(JSON.stringify(source)), 'project/password.txt': encodeFile('rotated') };
+    await destination.publish({ layer: 'pushed', files, commit: null, by: 'ana' });
+    const directories = { directory: join(home, 'clone'), status: join(home, 'status') };
+    const target = fileSetTarget({ cluster: 'demo', destination, key: 'none', env, ...directories });
+    const follower = createGitFollower({ target, clock: systemClock, sink: { emit: () => {} } });
+    await follower.poll(caller.signal);
+    expect(read('password.txt')).toBe('leaked');
+
+    await origin.commit({ 'password.txt': null, '.gitignore': 'password.txt' });
+    await follower.poll(caller.signal);
+    expect([follower.notices(), read('password.txt')]).toEqual([[], 'rotated']);
+  });
+});
+
 describe('a push from a stale clone', () => {
-  const env = { PATH: process.env.PATH, GIT_CONFIG_GLOBAL: '/dev/null' };
-  const caller = { env, clock: systemClock, signal: new AbortController().signal };
   const composeOf = (tag: number): string => `services: {web: {image: "web:${tag}"}}\n`;
 
   it('refuses to replace a file that a colleague has pushed, until it has pulled that', async () => {
@@ -31,24 +90,9 @@ describe('a push from a stale clone', () => {
         env,
         stdio: 'pipe',
       });
-    let set: FileSet = { sequence: 1, git: null, pushed: null };
-    async function putSet(next: FileSet): Promise<boolean> {
-      set = next;
-      return true;
-    }
-    const store = { name: 'm1', get: async () => ({ set, etag: '' }), put: putSet };
-    async function push(by: string) {
-      const paths = { specs: join(home, by), status: join(home, `${by}-status`), state: join(home, `${by}-state`) };
-      const request = {
-        cluster: 'demo',
-        located: await findClusterSpec('demo', paths),
-        settings: {},
-        force: false,
-        by,
-      };
-      return pushFiles(objectDestination(store, systemClock), request, paths, caller);
-    }
-    const deployed = () => decodeFile(filesOf(set)['project/stacks/shop.yaml']);
+    const { pushFrom, read } = aController();
+    const push = (by: string) => pushFrom(home, by);
+    const deployed = () => read('stacks/shop.yaml');
 
     await put(
       join(home, 'ana/demo.yaml'),

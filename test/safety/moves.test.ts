@@ -3,6 +3,7 @@ import { fail, ok } from '../../src/base/result.ts';
 import { mayMove } from '../../src/controller/plan/moves/may-move.ts';
 import { type MoveObservation, planMove } from '../../src/controller/plan/moves/move.ts';
 import type { Move } from '../../src/model/data/move.ts';
+import { NOWHERE } from '../../src/model/policy/pinned-node.ts';
 import { aMember, aService, aSwarm, aTask } from '../support/planner/builders.ts';
 
 const NOW = 1_000;
@@ -42,6 +43,25 @@ describe('a move', () => {
     const stopping = { phase: 'stop', stoppedAt: 0 } as const;
     expect(planWith(stopping, EXITING).next.phase).toBe('stop');
     expect(planWith(stopping, {}).next.phase).toBe('last-copy');
+  });
+
+  it('starts the final copy only once no service that shares the volume can start a task', () => {
+    const stopping = { phase: 'stop', stoppedAt: 0, others: { cron: 1 } } as const;
+    const stopped = { cron: { home: NOWHERE, replicas: 0 } };
+    const { next, others } = planWith(stopping, { others: { cron: { home: 'w1', replicas: 1 } } });
+    expect([next.phase, others]).toEqual(['stop', stopped]);
+    expect(planWith(stopping, { others: stopped }).next.phase).toBe('last-copy');
+  });
+
+  it('restarts a service that shares the volume on the destination only if that has all the data', () => {
+    const stopped = { ...STOPPED, others: { cron: 2 } };
+    const pinnedToDestination = {
+      service: { home: 'w2', replicas: 1, version: 8 },
+      others: { cron: { home: NOWHERE, replicas: 0 } },
+    };
+    const placementAfter = (move: Partial<Move>) => planWith({ ...stopped, ...move }, pinnedToDestination).others.cron;
+    expect(placementAfter({ phase: 'last-bring' })).toEqual({ home: 'w1', replicas: 2 });
+    expect(placementAfter({ phase: 'start', isWhole: true })).toEqual({ home: 'w2', replicas: 2 });
   });
 
   it('repeats the final copy if the service may have been started since', () => {

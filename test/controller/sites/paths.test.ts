@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
-import { targetOf } from '../../../src/controller/sites/caddy-config.ts';
+import { caddyConfigOf, targetOf } from '../../../src/controller/sites/caddy-config.ts';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
 import {
   isBehindPendingRoute,
@@ -44,6 +44,35 @@ describe('paths and redirects', () => {
     const routes = routesOf(...[SHOP, API].map((route) => ({ ...route, certificate: 'own.pem' })));
     await run(routes, { acme: undefined, readFile: async () => ok(pem) });
     expect(lists.secrets).toHaveLength(1);
+  });
+});
+
+describe('the path /api', () => {
+  const certificate = { secret: { id: 'id', name: 'shop' }, fingerprint: 'ab' };
+  const routes = [
+    { ...certificate, host: 'shop.test', upstream: 'shop_web:80' },
+    { ...certificate, host: 'shop.test', path: '/api', upstream: 'shop_api:80' },
+  ];
+  interface Route {
+    readonly match?: readonly { readonly path?: readonly string[] }[];
+    readonly handle: readonly { readonly upstreams?: readonly { readonly dial: string }[] }[];
+  }
+
+  /** Caddy takes the first route that matches. A path matches exactly, or as a prefix if it ends with `*`. */
+  function upstreamOf(requested: string): string | undefined {
+    const shutdown = { drainS: 0, graceS: 0 };
+    const config = caddyConfigOf({ routes, acme: null, trustedProxies: [], shutdown, reload: null });
+    const written: readonly Route[] = JSON.parse(config).apps.http.servers.https.routes;
+    const matches = (path: string) =>
+      path.endsWith('*') ? requested.startsWith(path.slice(0, -1)) : requested === path;
+    return written
+      .filter(({ match }) => match?.[0]?.path?.some(matches) ?? true)
+      .flatMap(({ handle }) => handle.flatMap(({ upstreams = [] }) => upstreams))[0]?.dial;
+  }
+
+  it('takes the requests for itself and below it, but not those for /apiary', () => {
+    expect(['/api', '/api/', '/api/orders'].map(upstreamOf)).toEqual(Array(3).fill('shop_api:80'));
+    expect(['/', '/apiary'].map(upstreamOf)).toEqual(Array(2).fill('shop_web:80'));
   });
 });
 
