@@ -67,12 +67,24 @@ const emptyUnusedPackages = {
   load: { filter: { id: /empty\.cjs$/ }, handler: (id) => (id === EMPTY_MODULE ? 'module.exports = () => {};' : null) },
 };
 
+const QUIET_URL = fileURLToPath(new URL('quiet-url.cjs', import.meta.url));
+
+/** @type {import('rolldown').Plugin} */
+const quietLegacyUrls = {
+  name: 'quiet-legacy-urls',
+  resolveId: {
+    filter: { id: /^url$/ },
+    handler: (_, importer) => (importer?.includes('docker-modem') ? QUIET_URL : null),
+  },
+};
+
 /**
  * A bundled package brings its own dependencies along.
  * @param {string} id
  * @param {string | undefined} importer
  */
 function isExternal(id, importer) {
+  if (id === 'url' && importer?.includes('docker-modem')) return false;
   if (id.startsWith('.') || id.startsWith('\0') || isAbsolute(id)) return false;
   return isBuiltin(id) || (Boolean(importer?.startsWith(DIST)) && !BUNDLED.test(id));
 }
@@ -113,7 +125,7 @@ const build = await rolldown({
   platform: 'node',
   tsconfig: false,
   external: isExternal,
-  plugins: [emptyUnusedPackages, keepModuleUrls, keepBuiltinsLazy],
+  plugins: [emptyUnusedPackages, quietLegacyUrls, keepModuleUrls, keepBuiltinsLazy],
   checks: { ineffectiveDynamicImport: false, pluginTimings: false },
   // Its comments would name the directory of the build, and a release must be reproducible.
   experimental: { attachDebugInfo: 'none' },
