@@ -162,7 +162,7 @@ async function countRequests() {
     await place.onNode(`journalctl -u docker -o cat --since @${since} | grep /services`),
   ];
   await setDebug(false);
-  const lists = log.split('\n').filter((line) => /\/services(\?status=\w+)?("|$)/.test(line)).length;
+  const lists = log.split('\n').filter((line) => /\/services(\?filters=%7B%7D)?"? /.test(line)).length;
   console.log(`a release takes ${after - before} reconciliations, and ${lists} lists of all services`);
 }
 
