@@ -14,7 +14,7 @@ const IDLE_AFTER_MS = 125_000;
 
 /** @type {{ module: any }} */
 const { module } = await runnerImport(join(measured, 'test/support/hosts/managers.ts'));
-const site = await module.startManagersSite('bench-standby', SERVERS);
+const site = await module.startManagersSite('bench-copy', SERVERS);
 try {
   await site.adopt();
   await site.install();
