@@ -38,6 +38,7 @@ export async function removeUnused(
   const resourcesByKind = await Promise.all(
     KINDS.map((kind) => listStackResources<NamedResource>(engine, kind, stack, signal)),
   );
+  if (resourcesByKind.flat().every((resource) => declared.has(nameOf(resource)))) return [];
   // List services last, because a service created in the meantime may reference any of these.
   const services = await allServices(engine, signal);
   const inUse = JSON.stringify(services.map(({ Spec, PreviousSpec }) => [Spec, PreviousSpec]));

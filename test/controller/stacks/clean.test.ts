@@ -37,6 +37,11 @@ describe('the cleanup after a deployment', () => {
     });
   });
 
+  it('does not list the services if the files declare every resource', async () => {
+    expect(await removed(['old', 'used', 'shared', 'shop_back'])).toEqual({ left: [], gone: [] });
+    expect(standIn.asked).not.toContain('GET /services');
+  });
+
   it("retains what Docker's rollback of a service needs", async () => {
     answers['GET /services'] = [
       { Spec: { Secrets: ['used-id'] }, PreviousSpec: { Secrets: ['old-id'], Networks: ['net-id'] } },
