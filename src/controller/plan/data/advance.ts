@@ -3,8 +3,8 @@ import { filledSourcesOf } from '../../../model/data/sources.ts';
 import { copiesOfSources, isCurrent, normalizeSource, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
-import { STACK_LABEL } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
+import { servicesOf } from '../../../model/swarm/stack-services.ts';
 import type { LiveSituation } from '../situation.ts';
 import { admit, keyOf } from './admit.ts';
 import { changeOf, type DataFinding } from './change.ts';
@@ -150,7 +150,7 @@ const findingsOf = (situation: LiveSituation): readonly DataFinding[] =>
   situation.stacks.flatMap((observed) => {
     if (!observed.desired?.ok) return [];
     const desired = observed.desired.value;
-    const liveServices = situation.swarm.services.filter(({ labels }) => labels[STACK_LABEL] === observed.name);
+    const liveServices = servicesOf(observed.name, situation.swarm);
     const names = desired.services.map(({ name }) => name);
     return admit(changeOf({ observed, desired, liveServices, situation }), names).findings;
   });

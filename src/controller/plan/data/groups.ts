@@ -2,6 +2,7 @@ import type { DataUser } from '../../../model/data/data-users.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import { isBind, isTemplate } from '../../../model/data/volumes.ts';
 import { lacksPinConstraint, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import type { DeclaredStack } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { type Member, PLAIN_SERVICE, type ServiceView, type SwarmView } from '../../../model/swarm/swarm-view.ts';
@@ -85,10 +86,11 @@ function withoutTasksOf(users: readonly DataUser[], change: DataChange): SwarmVi
 /** Whether the node has room for all tasks of these services, as their files declare them. */
 export function fitsOn(member: Member, users: readonly DataUser[], change: DataChange): boolean {
   const stacks = change.situation.stacks.flatMap(({ desired }) => (desired?.ok ? desired.value : []));
-  const declared = [change.desired, ...stacks].flatMap(({ services }) => services);
+  const declaredIn = ({ services }: DeclaredStack, name: string) => services.find((one) => one.name === name);
   let [capacity] = capacitiesOf([member], withoutTasksOf(users, change));
   for (const { name, replicas } of users) {
-    const service = { ...PLAIN_SERVICE, ...declared.find((one) => one.name === name)?.needs, id: name, name };
+    const declared = declaredIn(change.desired, name) ?? stacks.map((stack) => declaredIn(stack, name)).find(Boolean);
+    const service = { ...PLAIN_SERVICE, ...declared?.needs, id: name, name };
     for (let i = 0; i < replicas; i++)
       capacity = capacity && canPlace(capacity, service) ? capacityAfterPlacing(capacity, service) : undefined;
   }

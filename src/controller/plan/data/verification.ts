@@ -67,13 +67,12 @@ export function withVerification(copy: VolumeCopy, situation: LiveSituation): Vo
     ? verification.shortfall === null
     : latest && areFilesGone(latest, copy.disk?.node ?? '', situation);
   const [unverified, ...earlier] = latest && !hasEnded ? [verification?.unverified ?? latest, ...others] : others;
-  const isBackedUp = situation.swarm.services.some(
-    (service) => service.replicas !== 0 && backsUp(userOf(service), copy.source),
-  );
+  const isBackedUp = () =>
+    situation.swarm.services.some((service) => service.replicas !== 0 && backsUp(userOf(service), copy.source));
   const isOnlyOtherCopy =
     hasEnded &&
     latest &&
-    (latest.needsNoProof || !isBackedUp) &&
+    (latest.needsNoProof || !isBackedUp()) &&
     !areFilesGone(latest, copy.disk?.node ?? '', situation);
   const verified = isOnlyOtherCopy ? latest : moves.verified;
   return {
