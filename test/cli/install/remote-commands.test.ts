@@ -187,8 +187,9 @@ describe('the status of a cluster whose skep is installed', () => {
     expect(await running).toBe(0);
   });
 
-  it('is downloaded again during a wait only when it has changed', async () => {
+  it.each([true, false])('is downloaded again during a wait only when it has changed (gzip: %s)', async (hasGzip) => {
     const { run, managers, clock, output } = await createInstalledHarness();
+    managers.hasGzip = hasGzip;
     managers.status = { ...CURRENT, status: { ...CURRENT.status, conditions: [] } };
     const running = run('wait', 'prod');
     for (let polls = 0; polls < 4; polls++) {

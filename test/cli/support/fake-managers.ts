@@ -1,4 +1,5 @@
 import { text } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
 import { type ScriptName, scriptText } from '../../../src/install/managers/server-scripts.ts';
 import type { ServerFacts } from '../../../src/install/managers/survey.ts';
 import { sha256 } from '../../../src/model/hash.ts';
@@ -92,6 +93,8 @@ interface FakeManagers {
   status: StatusFile;
   /** How often the leader has sent the status. */
   statusDownloads: number;
+  /** If false, the servers send their status files uncompressed. */
+  hasGzip: boolean;
   fileSet: FileSet | null;
   /** The exit code of a forwarded command. */
   exitCode: number | null;
@@ -127,6 +130,7 @@ export async function createInstalledHarness(more = '') {
       added: new Map(),
       exitCode: 0,
       statusDownloads: 0,
+      hasGzip: true,
       backedUp: [],
       calls: [],
       sessions: [],
@@ -158,9 +162,12 @@ export async function createInstalledHarness(more = '') {
     };
     const isUnchanged = script.includes(sha256(JSON.stringify(files['prod.json'])));
     if (!isUnchanged && machine === leader) managers.statusDownloads++;
-    const lines = Object.entries({ ...files, ...frozen }).map(([name, value]) =>
-      name === 'prod.json' && isUnchanged ? 'unchanged=yes' : `${name}=${encodeFile(JSON.stringify(value))}`,
-    );
+    const lines = Object.entries({ ...files, ...frozen }).map(([name, value]) => {
+      if (name === 'prod.json' && isUnchanged) return 'unchanged=yes';
+      const json = JSON.stringify(value);
+      const isCompressed = managers.hasGzip && name !== 'response';
+      return isCompressed ? `${name}.gz=${encodeFile(gzipSync(json))}` : `${name}=${encodeFile(json)}`;
+    });
     return [`now=${Math.floor(now / 1_000)}`, 'installed=yes', 'active=yes', ...lines].join('\n');
   }
 
