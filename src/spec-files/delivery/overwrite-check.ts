@@ -23,7 +23,7 @@ import { mayOfferForce, takeCommandOf, withSenders } from './parts/explain-merge
 import { ancestryOf, historyOf } from './parts/history.ts';
 import type { SpecMerge } from './parts/merge-spec.ts';
 import { originsIn } from './parts/origins.ts';
-import { ABSENT, removedStacks } from './parts/spec-parts.ts';
+import { removedStacks } from './parts/spec-parts.ts';
 
 /** A push would replace files that this directory has not seen. */
 export class UnseenPush extends CliError {}
@@ -54,14 +54,8 @@ export async function unseenPaths(
       const { commit, at } = originOf(path);
       const history = historyOf(join(paths.specs, specsPath(path)), encodeFile, caller);
       const matches = (content: string | null): boolean => content === pushed?.files[path];
-      // The sender may have ignored a file that this clone does not, as with a global ignore file. Its commit then lacks it.
-      const isRemoved = (project[path] ?? ABSENT) === ABSENT;
       const isInCommit =
-        commit !== null &&
-        (await isAncestor(commit)) &&
-        (ignored.includes(path)
-          ? matches(await history.at(commit))
-          : !isRemoved || (await history.at(commit)) !== null);
+        commit !== null && (await isAncestor(commit)) && (!ignored.includes(path) || matches(await history.at(commit)));
       if (isInCommit || (await history.hadSince(at, matches))) unseen.delete(path);
     }
     return [...unseen].every((path) => ignored.includes(path)) || null;

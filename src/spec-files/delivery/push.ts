@@ -24,10 +24,9 @@ import {
 import { ConcurrentPush, type FileDestination, LostPush, publishLayer } from './destination.ts';
 import { assertUnfiltered } from './git/filters.ts';
 import { gitSourceIn } from './git/source.ts';
-import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
-import { rememberPush } from './last-push.ts';
+import { cleanCommitOf, ignoredAmong, ignoredPaths } from './git/work-tree.ts';
+import { readLastPush, rememberPush } from './last-push.ts';
 import { assertNoUnseenPush } from './overwrite-check.ts';
-import { retainedFilesOf } from './parts/differing-files.ts';
 import { assertMergeable, describeKeptParts, outdatedPartsOf, takeCommandOf } from './parts/explain-merge.ts';
 import { rememberMerge } from './parts/last-merge.ts';
 import { compareWithDirectory, withKeptFiles, withoutFilesOf } from './parts/merge-files.ts';
@@ -127,10 +126,10 @@ async function tryPush(
   const sent = isMerged && merge?.decisions.length === kept.length ? merge.remote : (merge?.merged ?? located);
   const withOwnFiles = withoutFilesOf((part) => kept.includes(part), sent);
   const local = await projectFilesToPush(withOwnFiles, before, git !== null, paths, caller);
-  const staying = merge && (await retainedFilesOf(withOwnFiles, current, isMerged, paths, caller));
+  const staying = isMerged ? before : merge ? await ignoredFilesOfOthers(cluster, before, local, paths, caller) : {};
   const project =
-    staying && (isMerged || staying.lacking.length > 0)
-      ? withKeptFiles(local, staying.files, cluster)
+    Object.keys(staying).length > 0
+      ? withKeptFiles(local, staying, cluster)
       : { ...pushedFilesOfBranch(current, cluster), ...local };
   const converted = git === null ? convertedReleases(current, sent) : {};
   const removed = removedStacks(remote, sent);
@@ -166,17 +165,21 @@ async function tryPush(
     );
   const overridden = Object.keys(own).filter((path) => current.git?.files[path] !== undefined);
   const retained = sent.document.spec?.spec.deletionPolicy === 'Retain' ? removed : [];
-  const lacking = staying?.lacking.filter((path) => path in project).map(specsPath) ?? [];
   const notes = [
-    ...(lacking.length > 0
-      ? [`The controller keeps these files, which this checkout lacks: ${lacking.join(', ')}`]
-      : []),
     ...(merge && isMerged ? await describeKept(merge, differing, paths) : []),
     ...(findOutsideLinks(located, paths.specs)?.warnings ?? []),
   ];
   const specs = remote?.document.spec &&
     sent.document.spec && { before: remote.document.spec, after: sent.document.spec };
   return { changes, notes, git, overridden: overridden.map(specsPath), retained, ...(specs && { specs }) };
+}
+
+/** A colleague's clone does not have the secrets, so it must not delete one from a mounted directory. */
+async function ignoredFilesOfOthers(cluster: string, before: Files, local: Files, paths: Paths, caller: Caller) {
+  const own = (await readLastPush(cluster, paths, before))?.own ?? {};
+  const absent = Object.keys(before).filter((path) => isProjectPath(path) && !(path in local || path in own));
+  const ignored = await ignoredAmong(paths.specs, absent, caller);
+  return filterFiles(before, (path) => ignored.includes(path));
 }
 
 async function describeKept(merge: SpecMerge, files: readonly string[], paths: Paths): Promise<readonly string[]> {

@@ -7,7 +7,7 @@ import { isReleased } from '../../model/stack-source.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 import { filterFiles, specIn, specsPath } from './cluster-files.ts';
 import { UnusableCommit } from './git/failure.ts';
-import { ignoredAmong } from './git/work-tree.ts';
+import { ignoredPaths } from './git/work-tree.ts';
 import { entryIn, filesOfReleases, releasePath } from './releases.ts';
 
 /**
@@ -60,7 +60,8 @@ export async function assertKeepsReleases(
     const changed = Object.entries(filesOfReleases(stored, located, specs)).flatMap(([path, content]) =>
       path in project && project[path] !== content ? path : [],
     );
-    const secrets = await ignoredAmong(specs, changed, caller);
+    // Outside of a work tree, nothing is ignored.
+    const secrets = await ignoredPaths(specs, changed, caller).catch((): readonly string[] => []);
     const remedy = isMerged
       ? `To get the release's versions: ${SKEP.saveSecrets(cluster, name)}`
       : `To replace them with yours: ${SKEP.push(cluster, { force: true })}`;

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { aSharedController, type Checkout, MON_FILE } from './support/projects.ts';
+import { runAdvice } from '../../support/run-advice.ts';
+import { aSharedController, type Checkout, copyRevertAndPush, MON_FILE } from './support/projects.ts';
 
 const [RULE, CONFIG, USERS] = ['stacks/mon/rules/more/b.yml', 'stacks/mon/c.conf', 'stacks/mon/rules/htpasswd'];
+const UNCERTAIN = /^demo: skep cannot tell whether \S+more\/b.yml was deleted here, or is not checked out/;
 const stackWith = (tag: number, config = 'c.conf'): string =>
   `services: {web: {image: "web:${tag}", configs: [c], volumes: ["./rules:/etc/rules:ro"]}}\nconfigs: {c: {file: "${config}"}}\n`;
 
@@ -58,41 +60,78 @@ describe('a release that sends the entry of a stack with files', () => {
 describe.each([
   ['one repository', false],
   ['two repositories', true],
-])('a file of a mounted directory, with %s', (_, isShared) => {
-  it('stays and is named if a sparse checkout lacks it', async () => {
+])('a file that only the controller has, with %s', (_, isShared) => {
+  /** Returns the next steps. */
+  async function renameMount(shop: Checkout): Promise<string> {
+    expect(await shop.differences()).toContain('rename the mounted directory, and run skep status demo');
+    shop.git('mv', 'clusters/stacks/mon/rules', 'clusters/stacks/mon/rules2');
+    shop.write(MON_FILE, stackWith(1).replace('./rules', './rules2'));
+    shop.commit();
+    return shop.differences();
+  }
+
+  it('is named if main has deleted it, and leaves only with the advised steps', async () => {
+    const { controller, shop } = await aShop(isShared);
+    shop.git('mv', `clusters/${RULE}`, 'clusters/stacks/mon/rules/new.yml');
+    shop.commit();
+    const { output } = await controller.job('shop').release();
+    expect(output).toMatch(/new.yml \(the controller lacks it\).*b.yml \(/);
+    editEntry(shop);
+    expect((await controller.job('shop').release()).output).toMatch(/your version of \S+b.yml \(/);
+    if (isShared) await shop.push();
+    expect(controller.file(RULE)).toBe(RULE);
+    const lines = isShared ? await renameMount(shop) : await shop.differences();
+    expect(lines).toMatch(/A push deletes .*b.yml/);
+    await runAdvice(lines, 'skep push demo', () => shop.push());
+    expect([controller.file(RULE), await shop.differences()]).toEqual(['', '']);
+    expect('blog' in controller.versions()).toBe(isShared);
+  });
+
+  it('leaves with the advised steps if an abandoned branch has sent it', async () => {
+    const { controller, shop } = await aShop(isShared);
+    const [extra, laptop] = ['stacks/mon/rules/other/x.yml', controller.clone('shop')];
+    laptop.write(extra, 'x');
+    commitAll(laptop);
+    await laptop.push();
+    expect((await controller.job('shop').release()).output).toContain('other/x.yml (');
+    if (isShared) await renameMount(shop);
+    expect([(await shop.push()).isRefused, controller.file(extra)]).toEqual([true, 'x']);
+    await copyRevertAndPush(shop);
+    expect([controller.file(extra), await shop.differences()]).toEqual(['', '']);
+  });
+
+  it('stays and is named if main has deleted it, but still refers to it', async () => {
+    const { controller, shop } = await aShop(isShared);
+    shop.git('rm', `clusters/${CONFIG}`);
+    shop.commit();
+    expect((await controller.job('shop').release()).output).toContain('c.conf (');
+    await shop.push();
+    expect(await shop.differences()).toMatch(/A push keeps \S+c.conf .*remove the reference/);
+    shop.write(MON_FILE, stackWith(1, 'rules/a.yml'));
+    shop.commit();
+    await runAdvice(await shop.differences(), 'skep push demo', () => shop.push());
+    expect([controller.file(CONFIG), await shop.differences()]).toEqual(['', '']);
+  });
+
+  it('is named with both possible causes in a sparse checkout, until that is complete', async () => {
     const { controller } = await aShop(isShared);
     const clone = controller.clone('shop');
     clone.git('sparse-checkout', 'set', 'clusters/stacks/mon/rules/other');
-    const lines = await clone.differences();
-    const { isRefused, output } = await clone.push();
-    expect([isRefused, controller.file(RULE)]).toEqual([false, RULE]);
-    expect(output).toMatch(/keeps .*more\/b.yml/);
-    expect(lines).toMatch(/^demo: .*more\/b.yml.* not compared[^\n]*$/);
+    expect(await clone.differences()).toMatch(UNCERTAIN);
+    clone.git('sparse-checkout', 'disable');
+    expect(await clone.differences()).toBe('');
   });
 
-  it('stays and is named if its submodule is not checked out', async () => {
-    const { controller } = await aShop(isShared, (shop) => {
-      shop.git('-C', 'clusters/stacks/mon/rules/more', 'init');
-      shop.git('-C', 'clusters/stacks/mon/rules/more', 'add', '--all');
-      shop.git('-C', 'clusters/stacks/mon/rules/more', 'commit', '--message', 'Rules');
+  it('is named with both possible causes if its submodule is empty, and no release deletes it', async () => {
+    const { controller, shop } = await aShop(isShared, (first) => {
+      first.git('-C', 'clusters/stacks/mon/rules/more', 'init');
+      first.git('-C', 'clusters/stacks/mon/rules/more', 'add', '--all');
+      first.git('-C', 'clusters/stacks/mon/rules/more', 'commit', '--message', 'Rules');
     });
+    editEntry(shop);
     const job = controller.job('shop');
-    expect((await job.release()).output).toContain('more/b.yml');
-    const lines = await job.differences();
-    expect([(await job.push()).isRefused, controller.file(RULE)]).toEqual([false, RULE]);
-    expect(lines).toMatch(/^demo: .*more\/b.yml.* not compared[^\n]*$/);
-  });
-
-  it("stays if only the sender's clone ignores it", async () => {
-    const { controller } = await aShop(isShared, (shop) => {
-      shop.write('../.git/info/exclude', 'htpasswd\n');
-      shop.write(USERS, 'ann');
-    });
-    const job = controller.job('shop');
-    const lines = await job.differences();
-    await job.push();
-    expect(controller.file(USERS)).toBe('ann');
-    expect(lines).toMatch(/another version of .*htpasswd/);
+    expect([(await job.release()).output, controller.file(RULE)]).toEqual([expect.stringContaining('b.yml ('), RULE]);
+    expect(await job.differences()).toMatch(UNCERTAIN);
   });
 
   it('stays if git ignores it, and a clone without it releases and then pushes', async () => {
@@ -103,7 +142,7 @@ describe.each([
     editEntry(shop);
     const job = controller.job('shop');
     await job.release();
-    expect([(await job.push()).isRefused, controller.file(USERS)]).toEqual([false, 'ann']);
+    expect([(await job.push()).isRefused, controller.file(USERS), await job.differences()]).toEqual([false, 'ann', '']);
   });
 });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
 import { runAdvice } from '../../support/run-advice.ts';
-import { aSharedController, type Checkout, MON_FILE, takeOffer, threeProjects, wikiWith } from './support/projects.ts';
+import { aSharedController, copyRevertAndPush, MON_FILE, takeOffer, threeProjects, wikiWith } from './support/projects.ts';
 
 const SILENT = { isRefused: false, output: '' };
 const note = (pattern: RegExp) => ({ isRefused: false, output: expect.stringMatching(pattern) });
@@ -12,17 +12,6 @@ async function aShop(hasRemote = true) {
   await shop.push();
   await shop.release();
   return { controller, shop };
-}
-
-/** Takes the steps that a message lists after its `cp`. */
-async function copyRevertAndPush(checkout: Checkout): Promise<void> {
-  const output = await checkout.differences();
-  expect(output).toContain('commit that copy, run git revert HEAD, and then skep push demo');
-  takeOffer({ output });
-  checkout.git('add', '--all');
-  checkout.commit();
-  checkout.git('revert', '--no-edit', 'HEAD');
-  expect((await checkout.push()).isRefused).toBe(false);
 }
 
 describe('a release', () => {
@@ -297,80 +286,5 @@ configs: {site: {file: site.conf}, own: {file: own.conf}}
       'stacks/mon/site.conf',
       'stacks/mon/tag.env',
     ]);
-  });
-});
-
-describe.each([
-  ['one repository', false],
-  ['two repositories', true],
-])('a file that only one side has, with %s', (_, isShared) => {
-  const [RULE, CONFIG] = ['stacks/mon/rules/b.yml', 'stacks/mon/c.conf'];
-
-  async function aShopWithRules() {
-    const controller = aSharedController();
-    const shop = controller.repository('shop', { shop: 1, mon: 1 });
-    shop.write('demo.yaml', shop.text().replace('- name: mon\n', '- name: mon\n      format: Compose\n'));
-    const web = '{image: web, configs: [c], volumes: ["./rules:/etc/rules:ro"]}';
-    shop.write(MON_FILE, `services: {web: ${web}}\nconfigs: {c: {file: c.conf}}\n`);
-    for (const path of ['stacks/mon/rules/a.yml', RULE, CONFIG]) shop.write(path, path);
-    shop.git('add', '--all');
-    shop.commit();
-    await shop.push();
-    await shop.release();
-    if (isShared) await controller.repository('blog', { blog: 1 }).release();
-    return { controller, shop };
-  }
-
-  it('is named and pushed if main has deleted or added it', async () => {
-    const { controller, shop } = await aShopWithRules();
-    shop.git('mv', `clusters/${RULE}`, 'clusters/stacks/mon/rules/new.yml');
-    shop.commit();
-    expect(await controller.job('shop').release()).toEqual(note(/new.yml \(the controller lacks it\).*b.yml \(/));
-    const lines = await shop.differences();
-    expect(lines).toMatch(/newer than the controller's .*new.yml .*b.yml \(sent by shop/);
-    await runAdvice(lines, 'skep push demo', () => shop.push());
-    expect([controller.file(RULE), await shop.differences()]).toEqual(['', '']);
-  });
-
-  it('is named, and not deleted, by a release that changes its entry', async () => {
-    const { controller, shop } = await aShopWithRules();
-    shop.git('rm', `clusters/${RULE}`);
-    shop.write('demo.yaml', shop.text().replaceAll('601s', '602s'));
-    shop.commit();
-    const job = controller.job('shop');
-    expect([await job.release(), controller.file(RULE)]).toEqual([note(/not send .*b.yml \(/), RULE]);
-    expect(job.planned()).not.toContain(`file ${RULE}`);
-    await runAdvice(await job.differences(), 'skep push demo', () => job.push());
-    expect(controller.file(RULE)).toBe('');
-  });
-
-  it('is removed by a reverted copy if an abandoned branch has sent it, unless git ignores it', async () => {
-    const { controller, shop } = await aShopWithRules();
-    const [extra, laptop] = ['stacks/mon/rules/more/x.yml', controller.clone('shop')];
-    laptop.write(extra, 'x');
-    laptop.git('add', '--all');
-    laptop.commit();
-    await laptop.push();
-    expect(await controller.job('shop').release()).toEqual(note(/more\/x.yml \(/));
-    await shop.push();
-    expect(controller.file(extra)).toBe('x');
-    shop.write('.gitignore', 'x.yml\n');
-    expect(await shop.differences()).toBe('');
-    shop.git('clean', '--force');
-    await copyRevertAndPush(shop);
-    expect([controller.file(extra), await shop.differences()]).toEqual(['', '']);
-  });
-
-  it('is named if main has deleted it, but still refers to it', async () => {
-    const { controller, shop } = await aShopWithRules();
-    shop.git('rm', `clusters/${CONFIG}`);
-    shop.commit();
-    expect(await controller.job('shop').release()).toEqual(note(/c.conf \(/));
-    const lines = await shop.differences();
-    expect(lines).toMatch(/still uses stacks\/mon\/c.conf \(sent by shop/);
-    shop.write(MON_FILE, wikiWith(2));
-    shop.commit();
-    await runAdvice(lines, 'skep push demo', () => shop.push());
-    expect([controller.file(CONFIG), await shop.differences()]).toEqual(['', '']);
   });
 });

@@ -1,36 +1,60 @@
 import { dirname } from 'node:path';
 import type { Caller } from '../../../base/caller.ts';
 import { CliError } from '../../../base/exit.ts';
-import type { FileSet } from '../../../model/installed/file-set.ts';
+import type { FileSet, Files } from '../../../model/installed/file-set.ts';
 import type { Paths } from '../../../model/paths.ts';
 import { isReleased } from '../../../model/stack-source.ts';
-import { encodeFile, filterFiles, projectPath, specsPath } from '../../../spec-files/delivery/cluster-files.ts';
+import { filterFiles, projectPath, specsPath } from '../../../spec-files/delivery/cluster-files.ts';
+import { ignoredAmong } from '../../../spec-files/delivery/git/work-tree.ts';
 import { unseenPaths } from '../../../spec-files/delivery/overwrite-check.ts';
 import { differingFilesOf } from '../../../spec-files/delivery/parts/differing-files.ts';
 import type { Sent } from '../../../spec-files/delivery/parts/explain-merge.ts';
 import { withKeptFiles, withoutFilesOf } from '../../../spec-files/delivery/parts/merge-files.ts';
 import { partsWith, type SpecMerge } from '../../../spec-files/delivery/parts/merge-spec.ts';
 import { originsIn } from '../../../spec-files/delivery/parts/origins.ts';
-import { ABSENT, partsOf, stackOf } from '../../../spec-files/delivery/parts/spec-parts.ts';
+import { differingParts, partsOf, stackOf } from '../../../spec-files/delivery/parts/spec-parts.ts';
+import { projectFilesToPush } from '../../../spec-files/delivery/push.ts';
 import { entryIn } from '../../../spec-files/delivery/releases.ts';
 import type { LocatedSpec } from '../../../spec-files/spec-files.ts';
 
 /** Decides which of the spec's files go with a release: only those of the parts that it sends. */
 
-/** `spec` for the purpose of collecting the files that travel with these parts. After a move of the spec, all paths are new. */
-export const withFilesOf = (parts: readonly string[], spec: LocatedSpec, remote: LocatedSpec): LocatedSpec =>
-  dirname(spec.file.path) === dirname(remote.file.path) ? withoutFilesOf((part) => !parts.includes(part), spec) : spec;
+/**
+ * The controller's project files after a release that sends this spec. The controller keeps its version of a file that git ignores, and
+ * of one that has changes which this directory has not seen: `skep push` replaces those.
+ * @param remote the controller's spec, if the release merges with it
+ */
+export async function projectAfterRelease(
+  sent: LocatedSpec,
+  remote: LocatedSpec | undefined,
+  set: FileSet | null,
+  paths: Paths,
+  caller: Caller,
+): Promise<Files> {
+  const cluster = sent.document.name ?? '';
+  const before = set?.pushed?.files ?? {};
+  // After a move of the spec, all paths are new.
+  const parts = remote && dirname(sent.file.path) === dirname(remote.file.path) ? differingParts(remote, sent) : null;
+  const withOwnFiles = parts ? withoutFilesOf((part) => !parts.includes(part), sent) : sent;
+  const files = await projectFilesToPush(withOwnFiles, before, false, paths, caller);
+  const specFile = projectPath(paths.specs, sent.file.path);
+  const changed = filterFiles(files, (path) => path !== specFile && path in before && before[path] !== files[path]);
+  const ignored = await ignoredAmong(paths.specs, Object.keys(changed), caller);
+  const unseen = set ? await unseenPaths(cluster, set, { ...before, ...changed }, paths, caller) : [];
+  const kept = filterFiles(before, (path) => [...ignored, ...unseen].includes(path));
+  return withKeptFiles({ ...files, ...kept }, before, cluster);
+}
 
 interface SpecFileChoice {
   /** Relative to the specs directory. */
   readonly sent: readonly string[];
-  /** The controller has another version or none, and that stays so. */
+  /** The files that still differ after the release. */
   readonly kept: readonly Sent[];
   /** For the plan, if the files could not be compared. */
   readonly lines: readonly string[];
 }
 
-/** Omits secrets, as `differingFilesOf` does. */
+/** For the plan. Omits secrets, as `differingFilesOf` does. */
 export async function chooseSpecFiles(
   merge: SpecMerge,
   set: FileSet,
@@ -38,37 +62,24 @@ export async function chooseSpecFiles(
   caller: Caller,
 ): Promise<SpecFileChoice> {
   const { local, remote, merged, pushed } = merge;
-  // A file that cannot be sent stops only the release that would send it, at its publication.
-  const none = { changed: [], missing: [], omitted: [], after: pushed.files };
-  let lines: readonly string[] = [];
-  const compare = (spec: LocatedSpec) =>
-    differingFilesOf(spec, pushed.files, paths, caller).catch((error) => {
-      if (!(error instanceof CliError)) throw error;
-      lines = [`The files of ${local.file.shown} were not compared with the controller's: ${error.message}`];
-      return none;
-    });
-  // The files of an entry that the controller lacks, or has as a released one, need no mention: that entry is named itself.
-  const hasNoFiles = (part: string) => !partsOf(remote).has(part) || isReleased(entryIn(remote, stackOf(part) ?? ''));
-  const { changed, missing, omitted } = await compare(withoutFilesOf(hasNoFiles, local));
   const parts = partsWith(merge, 'send');
-  const travelling = parts.length > 0 ? await compare(withFilesOf(parts, merged, remote)) : none;
-  const cluster = local.document.name ?? '';
-  const unseen = travelling.changed.length > 0 ? await unseenPaths(cluster, set, travelling.after, paths, caller) : [];
-  const deleted = travelling.changed.filter((path) => travelling.after[path] === ABSENT);
-  const written = travelling.changed.filter((path) => !unseen.includes(path) && !deleted.includes(path));
-  const files = {
-    [projectPath(paths.specs, merged.file.path)]: encodeFile(merged.file.text),
-    ...filterFiles(travelling.after, (path) => written.includes(path)),
-  };
-  // A release deletes no file that is still in use, because the controller may keep its version of the file that refers to it.
-  const remaining = deleted.length > 0 ? withKeptFiles(files, pushed.files, cluster) : {};
-  const sent = [...written, ...deleted.filter((path) => !(path in remaining))];
-  const kept = [...changed, ...missing, ...omitted].filter((path) => !sent.includes(path));
-  if (kept.length === 0) return { sent: sent.map(specsPath), kept: [], lines };
-  const originOf = originsIn(pushed, remote);
-  return {
-    sent: sent.map(specsPath),
-    kept: kept.map((path) => ({ part: specsPath(path), origin: originOf(path) })),
-    lines,
-  };
+  // An entry that stays absent from the controller, or released, is named itself, so its files need no mention.
+  const hasNoFiles = (part: string): boolean =>
+    !parts.includes(part) && (!partsOf(remote).has(part) || isReleased(entryIn(remote, stackOf(part) ?? '')));
+  try {
+    const specs = { ...merge, local: withoutFilesOf(hasNoFiles, local) };
+    const { changed, lacking } = await differingFilesOf(specs, paths, caller);
+    const differing = [...changed, ...lacking];
+    if (differing.length === 0) return { sent: [], kept: [], lines: [] };
+    const after = parts.length > 0 ? await projectAfterRelease(merged, remote, set, paths, caller) : pushed.files;
+    const isSent = (path: string): boolean => after[path] !== pushed.files[path];
+    const originOf = originsIn(pushed, remote);
+    const kept = differing.flatMap((path) => (isSent(path) ? [] : { part: specsPath(path), origin: originOf(path) }));
+    return { sent: differing.filter(isSent).map(specsPath), kept, lines: [] };
+  } catch (error) {
+    // A file that cannot be sent stops only the release that would send it, at its publication.
+    if (!(error instanceof CliError)) throw error;
+    const line = `The files of ${local.file.shown} were not compared with the controller's: ${error.message}`;
+    return { sent: [], kept: [], lines: [line] };
+  }
 }

@@ -1,13 +1,8 @@
 import type { Caller, TimedCaller } from '../../../base/caller.ts';
-import type { Files } from '../../../model/installed/file-set.ts';
 import type { Paths } from '../../../model/paths.ts';
 import { isSameJson } from '../../../model/same-json.ts';
-import { filterFiles, projectPath } from '../../../spec-files/delivery/cluster-files.ts';
-import { ignoredAmong } from '../../../spec-files/delivery/git/work-tree.ts';
-import { unseenPaths } from '../../../spec-files/delivery/overwrite-check.ts';
 import { outdatedPartsOf } from '../../../spec-files/delivery/parts/explain-merge.ts';
 import { rememberMerge } from '../../../spec-files/delivery/parts/last-merge.ts';
-import { withKeptFiles } from '../../../spec-files/delivery/parts/merge-files.ts';
 import { partsWith } from '../../../spec-files/delivery/parts/merge-spec.ts';
 import {
   differingParts,
@@ -16,11 +11,10 @@ import {
   pickParts,
   withText,
 } from '../../../spec-files/delivery/parts/spec-parts.ts';
-import { projectFilesToPush } from '../../../spec-files/delivery/push.ts';
 import type { ControllerFiles } from '../../../spec-files/delivery/release-store.ts';
 import type { LocatedSpec } from '../../../spec-files/spec-files.ts';
 import { isMapping } from '../../../spec-files/yaml-edit/patch-text.ts';
-import { withFilesOf } from './choose-files.ts';
+import { projectAfterRelease } from './choose-files.ts';
 import type { SpecChoice } from './choose-spec.ts';
 
 /** What a release does to the controller's spec and to the local one. `text` is the choice's `base`, with the run's entry and flags. */
@@ -54,10 +48,7 @@ function withChange(own: unknown, before: unknown, after: unknown): unknown {
   return { ...own, ...Object.fromEntries(fields) };
 }
 
-/**
- * The spec and the files of its changed parts, for `ReleaseStore.publish`. The controller keeps its version of a file that git ignores, and of
- * one that has changes which this directory has not seen: `skep push` replaces those.
- */
+/** The spec and the files of its changed parts, for `ReleaseStore.publish`. */
 export async function specPublicationOf(
   choice: SpecChoice,
   sent: LocatedSpec,
@@ -66,23 +57,11 @@ export async function specPublicationOf(
   caller: Caller,
 ) {
   const { local, merge, keptFiles = [] } = choice;
-  const cluster = sent.document.name ?? '';
-  const before = set?.pushed?.files ?? {};
-  const withOwnFiles = merge ? withFilesOf(differingParts(merge.remote, sent), sent, merge.remote) : sent;
-  const files = await projectFilesToPush(withOwnFiles, before, false, paths, caller);
-  const specFile = projectPath(paths.specs, sent.file.path);
-  const changed: Files = filterFiles(
-    files,
-    (path) => path !== specFile && path in before && before[path] !== files[path],
-  );
-  const ignored = await ignoredAmong(paths.specs, Object.keys(changed), caller);
-  const unseen = set ? await unseenPaths(cluster, set, { ...before, ...changed }, paths, caller) : [];
-  const kept = filterFiles(before, (path) => [...ignored, ...unseen].includes(path));
   const isFullyMerged =
     merge && partsWith(merge, 'keep', 'protect').length > 0 && partsWith(merge, 'skip').length === 0;
   return {
     merged: isFullyMerged ? localSpecAfter(choice, sent.file.text).document.spec : null,
-    project: withKeptFiles({ ...files, ...kept }, before, cluster),
+    project: await projectAfterRelease(sent, merge?.remote, set, paths, caller),
     spec: { isCommitted: sent.file.text === local.file.text && keptFiles.length === 0, isOwn: !merge?.kept.length },
   };
 }

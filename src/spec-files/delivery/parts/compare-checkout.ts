@@ -1,8 +1,7 @@
 import type { Caller } from '../../../base/caller.ts';
-import type { FileSet } from '../../../model/installed/file-set.ts';
 import type { Paths } from '../../../model/paths.ts';
 import { isReleased } from '../../../model/stack-source.ts';
-import { specsPath } from '../cluster-files.ts';
+import { collectClusterFiles, filterFiles, specsPath } from '../cluster-files.ts';
 import { saveControllerFile, saveControllerSpec } from '../controller-spec.ts';
 import { unseenPaths } from '../overwrite-check.ts';
 import { entryIn } from '../releases.ts';
@@ -10,8 +9,8 @@ import { differingFilesOf } from './differing-files.ts';
 import { type Sent, withTakenParts } from './explain-merge.ts';
 import { ancestryOf } from './history.ts';
 import type { TwoSpecs } from './judge-part.ts';
-import { withoutFilesOf } from './merge-files.ts';
-import { type Decision, mergeForPush, partsWith, type SpecMerge } from './merge-spec.ts';
+import { withKeptFiles, withoutFilesOf } from './merge-files.ts';
+import { type Decision, mergeForPush, type SpecMerge } from './merge-spec.ts';
 import { originsIn } from './origins.ts';
 import { ownershipOf, releaseHeadsIn } from './ownership.ts';
 import { partsOf, stackOf } from './spec-parts.ts';
@@ -24,11 +23,10 @@ import { partsOf, stackOf } from './spec-parts.ts';
  * - `replace`: a release with `--replace` sends this entry.
  * - `take`: the history must first have the controller's version.
  * - `takeOther`: the same, for what another repository has sent.
- * - `missing`: a file that the checkout lacks, although the spec refers to it.
- * - `omitted`: a file that a sparse checkout or an empty submodule lacks.
+ * - `lacking`: a file that only the controller has. A push deletes it if it `isPushed`.
  * - `unlisted`: an entry that this file has never had or deleted, such as that of a preview.
  */
-export type Remedy = 'push' | 'pull' | 'replace' | 'take' | 'takeOther' | 'missing' | 'omitted' | 'unlisted';
+export type Remedy = 'push' | 'pull' | 'replace' | 'take' | 'takeOther' | 'lacking' | 'unlisted';
 
 export interface CheckoutDifference extends Sent {
   readonly remedy: Remedy;
@@ -38,8 +36,8 @@ export interface CheckoutDifference extends Sent {
   readonly blocksPush: boolean;
   /** `skep push` would send the local version. */
   readonly isPushed: boolean;
-  /** The local spec lacks this part. */
-  readonly isAbsent?: boolean;
+  /** The checkout lacks this part or file. */
+  readonly isAbsent: boolean;
 }
 
 export interface CheckoutComparison {
@@ -95,36 +93,28 @@ function remedyOf(
 }
 
 async function compareFiles(merge: SpecMerge, paths: Paths, caller: Caller): Promise<readonly CheckoutDifference[]> {
-  const { local, remote, pushed } = merge;
-  const { changed, missing, omitted } = await differingFilesOf(local, pushed.files, paths, caller);
-  if (changed.length + missing.length + omitted.length === 0) return [];
-  const staying = partsWith(merge, 'keep', 'refuse');
-  const travelling = await differingFilesOf(
-    withoutFilesOf((part) => staying.includes(part), local),
-    pushed.files,
-    paths,
-    caller,
-  );
-  const set: FileSet = { sequence: 0, git: null, pushed };
-  const unseen = await unseenPaths(local.document.name ?? '', set, travelling.after, paths, caller);
+  const { local, remote, pushed, kept } = merge;
+  const cluster = local.document.name ?? '';
+  const { changed, lacking } = await differingFilesOf(merge, paths, caller);
+  const differing = [...changed, ...lacking];
+  if (differing.length === 0) return [];
+  // The controller's files after a push. Unlike that, this prediction must not fail for a Compose file with errors.
+  const withOwnFiles = withoutFilesOf((part) => kept.includes(part), local);
+  const { files, missing } = collectClusterFiles(withOwnFiles, paths.specs, pushed.files);
+  const sent = { ...filterFiles(pushed.files, (path) => missing.includes(path)), ...files };
+  const after = kept.length > 0 ? withKeptFiles(sent, pushed.files, cluster) : sent;
+  const project = { ...filterFiles(pushed.files, (path) => !differing.includes(path)), ...after };
+  const unseen = await unseenPaths(cluster, { sequence: 0, git: null, pushed }, project, paths, caller);
   const originOf = originsIn(pushed, remote);
   const releases = releaseHeadsIn(pushed.files, remote);
   const { senderOf } = await ownershipOf(releases, ancestryOf(paths.specs, caller), paths.specs, caller);
-  const differences = [...missing, ...omitted].map((file): CheckoutDifference => {
-    return {
-      part: specsPath(file),
-      file,
-      origin: originOf(file),
-      remedy: omitted.includes(file) ? 'omitted' : 'missing',
-      blocksPush: false,
-      isPushed: false,
-    };
-  });
-  for (const file of changed) {
-    const origin = originOf(file);
-    const isPushed = travelling.changed.includes(file) && !unseen.includes(file);
-    const remedy = isPushed ? 'push' : (await senderOf(file, origin)) === 'other' ? 'takeOther' : 'take';
-    differences.push({ part: specsPath(file), file, origin, remedy, blocksPush: unseen.includes(file), isPushed });
+  const differences: CheckoutDifference[] = [];
+  for (const file of differing) {
+    const [origin, isAbsent, blocksPush] = [originOf(file), lacking.includes(file), unseen.includes(file)];
+    const isPushed = after[file] !== pushed.files[file] && !blocksPush;
+    const take = (await senderOf(file, origin)) === 'other' ? 'takeOther' : 'take';
+    const remedy = isAbsent && !blocksPush ? 'lacking' : isPushed ? 'push' : take;
+    differences.push({ part: specsPath(file), file, origin, remedy, blocksPush, isPushed, isAbsent });
   }
   return differences;
 }

@@ -11,6 +11,7 @@ function nameOf({ part, origin: { version, by, at, earlier } }: CheckoutDifferen
 }
 
 const namesOf = (some: readonly CheckoutDifference[]): string => some.map(nameOf).join(', ');
+const partsIn = (some: readonly CheckoutDifference[]): string => some.map(({ part }) => part).join(', ');
 
 /** @param shown the spec's file */
 export function describeDifferences(
@@ -34,8 +35,14 @@ export function describeDifferences(
   }
   const undone = of('takeOther').flatMap(({ part, isPushed }) => (isPushed ? part : []));
   const blockers = [...differences.flatMap(({ part, blocksPush }) => (blocksPush ? part : [])), ...undone];
+  const absentFiles = partsIn(differences.filter(({ file, isAbsent, remedy }) => file && isAbsent && remedy !== 'pull'));
   const lines = [
     ...line('pull', (names) => `This clone is behind the controller's ${names}. Run: ${pull}`),
+    ...(absentFiles
+      ? [
+          `skep cannot tell whether ${absentFiles} was deleted here, or is not checked out. If this clone is behind, sparse or has an empty submodule, complete it before you take any step below.`,
+        ]
+      : []),
     ...line(
       'take',
       (names, some) =>
@@ -58,16 +65,17 @@ export function describeDifferences(
         : '';
       return `The controller also has ${names}, which ${shown} does not list.${refusal} If this clone is behind, run ${pull}. To remove a stack: ${SKEP.pushWithoutStack(cluster, stack ?? 'STACK')}`;
     }),
-    ...line(
-      'missing',
-      (names) =>
-        `The controller still uses ${names}, which this checkout lacks but refers to. Restore that, or remove the reference and run: ${push}`,
-    ),
-    ...line(
-      'omitted',
-      (names) =>
-        `The controller's ${names} was not compared, because this sparse checkout or an empty git submodule lacks that. A push keeps it.`,
-    ),
+    ...line('lacking', (names, some) => {
+      const [deleted, kept] = [true, false].map((one) => partsIn(some.filter(({ isPushed }) => isPushed === one)));
+      return [
+        `The controller has ${names}, which this checkout lacks.`,
+        kept &&
+          `A push keeps ${kept} while a stack uses that. To delete it, remove the reference or rename the mounted directory, and run ${SKEP.status(cluster)} for the next step.`,
+        deleted && `A push deletes ${deleted}. If you want that, run: ${push}`,
+      ]
+        .filter(Boolean)
+        .join(' ');
+    }),
     ...line('push', (names) => {
       const step = blockers.length > 0 ? `First resolve ${blockers.join(', ')}, and then run` : 'To send your version';
       return `This checkout is newer than the controller's ${names}. ${step}: ${push}`;

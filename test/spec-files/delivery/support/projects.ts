@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { expect } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { systemClock } from '../../../../src/base/clock.ts';
 import { CliError } from '../../../../src/base/exit.ts';
@@ -236,6 +237,17 @@ export type Checkout = ReturnType<SharedController['clone']>;
 /** Runs the `cp` that a message offers. */
 export const takeOffer = ({ output }: Pick<Result, 'output'>): void =>
   void execFileSync('sh', ['-c', /\b(mkdir -p|cp) .*/.exec(output)?.[0] ?? 'false']);
+
+/** Takes the steps that a message lists after its `cp`. */
+export async function copyRevertAndPush(checkout: Checkout): Promise<void> {
+  const output = await checkout.differences();
+  expect(output).toContain('commit that copy, run git revert HEAD, and then skep push demo');
+  takeOffer({ output });
+  checkout.git('add', '--all');
+  checkout.commit();
+  checkout.git('revert', '--no-edit', 'HEAD');
+  expect((await checkout.push()).isRefused).toBe(false);
+}
 
 /**
  * `shop` has the stacks `shop` and `staging`, `blog` has joined with a copy of that spec, and `wiki` with only the settings.
