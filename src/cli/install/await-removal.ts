@@ -5,9 +5,11 @@ import { SKEP } from '../../model/commands.ts';
 import { specHashOf } from '../../model/desired.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import { predatesPush } from '../../operations/wait/evaluate-wait.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { specIn } from '../../spec-files/delivery/cluster-files.ts';
 import { entryIn } from '../../spec-files/delivery/releases.ts';
+import type { Push } from '../../spec-files/delivery/remove-entry.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
 import { printTimed } from '../wait/wait-for.ts';
@@ -23,6 +25,8 @@ interface Removal {
   readonly stack: string;
   /** The controller's spec, which lacks the entry. */
   readonly sent: LocatedSpec;
+  /** A status from before the stack's first release has the same spec, so only this shows that a status is current. */
+  readonly push: Push;
 }
 
 /** Takes the step that `deletionPolicy` leaves to an operator, and resolves once the status shows no service of the stack. */
@@ -39,7 +43,7 @@ export async function awaitRemoval(removal: Removal, access: RemovalAccess, path
   }
 }
 
-async function follow({ stack, sent }: Removal, access: RemovalAccess, paths: Paths, context: CliContext) {
+async function follow({ stack, sent, push }: Removal, access: RemovalAccess, paths: Paths, context: CliContext) {
   const { clock, signal } = context;
   const cluster = sent.document.name ?? '';
   const deadline = clock.monotonic() + TIMEOUT_MS;
@@ -58,7 +62,7 @@ async function follow({ stack, sent }: Removal, access: RemovalAccess, paths: Pa
   /** Returns what the removal waits for. Null once it is complete. */
   async function advance(status: ClusterStatus): Promise<string | null> {
     const paused = status.holds.find(({ reason }) => reason === 'Paused');
-    const isSeen = () => spec !== null && status.observedSpecHash === specHashOf(spec);
+    const isSeen = () => spec !== null && status.observedSpecHash === specHashOf(spec) && !predatesPush(status, push);
     if (!isSeen() && status.specHash !== checkedHash) await readSpecAgain();
     checkedHash = status.specHash;
     const reported = status.stacks?.find(({ name }) => name === stack);

@@ -3,6 +3,7 @@ import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import { offerCommand } from '../../model/destructive-commands.ts';
 import type { Paths } from '../../model/paths.ts';
+import { predatesPush } from '../../operations/wait/evaluate-wait.ts';
 import { printable } from '../../report/printable.ts';
 import { entryIn } from '../../spec-files/delivery/releases.ts';
 import { type EntryRemoval, planEntryRemoval, removeEntry } from '../../spec-files/delivery/remove-entry.ts';
@@ -41,7 +42,8 @@ export async function removeStack(
       throw badInput(
         `Stack ${stack} has no entry, and skep has no record of deploying it. Nothing was changed. To remove its services: ${SKEP.docker(cluster, `stack rm ${stack}`)}`,
       );
-    if (removal.next === removal.remote && !isReported && services.length === 0 && !entryIn(local, stack)) {
+    const mayRun = isReported || services.length > 0 || (removal.wasDeclared && predatesPush(status, removal.pushed));
+    if (removal.next === removal.remote && !mayRun && !entryIn(local, stack)) {
       const names = removal.remote.document.spec?.spec.stacks?.map(({ name }) => name).join(', ') || 'none';
       const leftovers = isManaged ? describeLeftovers(cluster, removal) : [];
       print(
@@ -53,7 +55,7 @@ export async function removeStack(
     print(context, describeRemoval(cluster, removal, services).map(printable));
     if (yesIKnow === undefined) await askForName(request, context);
 
-    const { sent, localEntry } = await removeEntry(
+    const { sent, push, localEntry } = await removeEntry(
       access.destination,
       { local, stack, by: operatorOf(context) },
       paths,
@@ -66,7 +68,7 @@ export async function removeStack(
         context,
         printable(`Warning: delete the entry from ${local.file.shown} yourself, because other lines use its anchor.`),
       );
-    if (isManaged) await awaitRemoval({ stack, sent }, access, paths, context);
+    if (isManaged) await awaitRemoval({ stack, sent, push }, access, paths, context);
     const lines = [`${cluster}: removed stack ${stack}.`, ...describeLeftovers(cluster, removal)];
     print(context, lines.map(printable));
     return EXIT.success;

@@ -171,11 +171,16 @@ const isClusterAwaited = (file: StatusFile | null, { only }: WaitTarget): boolea
   ['Paused', 'Deleting', 'Deleted', 'Orphaned'].includes(file.status.phase) ||
   (file.status.stacks ?? []).some(({ waitsFor }) => waitsFor === 'Cluster');
 
+/** Whether the controller wrote this status before it had these files. */
+export const predatesPush = (
+  { lastPush }: StatusFile['status'],
+  push: { readonly digest: string; readonly at: number },
+): boolean => lastPush !== undefined && lastPush.digest !== push.digest && Date.parse(lastPush.at) < push.at;
+
 /** Null if the controller has reconciled the commit or the push. */
 function evaluateVersion({ status }: StatusFile, { commit, push }: WaitTarget): WaitResult | null {
   const { lastPush, source } = status;
-  if (push && lastPush && lastPush.digest !== push.digest && Date.parse(lastPush.at) < push.at)
-    return unseen('the pushed files');
+  if (push && predatesPush(status, push)) return unseen('the pushed files');
   if (push?.isComplete && lastPush?.digest === push.digest) return null;
   if (commit !== undefined)
     return source?.commit === commit ? null : unseen(`the repository (commit ${commit.slice(0, 8)})`);
@@ -199,9 +204,7 @@ function evaluateStacks(
     const hasNetworkFault = status.conditions.some(({ type, reason }) => type === 'Stalled' && reason === 'Unreached');
     return only && hasNetworkFault && result.kind === 'failed' ? waiting('this version is not applied yet') : result;
   }
-  const { lastPush } = status;
-  if (release && lastPush && lastPush.digest !== release.digest && Date.parse(lastPush.at) < release.at)
-    return unseen('your last release');
+  if (release && predatesPush(status, release)) return unseen('your last release');
   const stacks = status.stacks ?? [];
   const isSeen = ([name, hash]: [string, string]) => stacks.some((stack) => stack.name === name && stack.hash === hash);
   const unseenStack = Object.entries(expectedHashes).find((entry) => !isSeen(entry));

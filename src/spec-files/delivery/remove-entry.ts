@@ -17,6 +17,8 @@ import { specOriginFile } from './spec-origin.ts';
 
 /** Removes one entry from the controller's spec, whichever repository it belongs to. Nothing comes from the checkout. */
 
+export type Push = Pick<PushedLayer, 'digest' | 'at'>;
+
 export interface EntryRemoval {
   readonly stack: string;
   readonly pushed: PushedLayer;
@@ -89,20 +91,25 @@ function assertNoDependents({ document }: LocatedSpec, stack: string, place: str
 
 /**
  * Publishes the spec without the entry, and then deletes the entry from the local file. Safe to repeat.
- * Returns the controller's spec, and what became of the local entry: `anchored` if another part uses its YAML anchor.
+ * Returns the controller's spec, the push that has it, and what became of the local entry: `anchored` if another part uses its YAML anchor.
  */
 export async function removeEntry(
   destination: FileDestination,
   { local, stack, by }: { readonly local: LocatedSpec; readonly stack: string; readonly by: string },
   paths: Paths,
   caller: Caller & TimedCaller,
-): Promise<{ readonly sent: LocatedSpec; readonly localEntry: 'absent' | 'deleted' | 'anchored' }> {
+): Promise<{
+  readonly sent: LocatedSpec;
+  readonly push: Push;
+  readonly localEntry: 'absent' | 'deleted' | 'anchored';
+}> {
   const cluster = local.document.name ?? '';
   let removal: EntryRemoval;
+  let push: Push;
   for (let attempt = 1; ; attempt++) {
     removal = await planEntryRemoval(destination, local, stack, paths);
     try {
-      if (removal.next !== removal.remote) await publish(destination, removal, by, paths, caller);
+      push = removal.next === removal.remote ? removal.pushed : await publish(destination, removal, by, paths, caller);
       break;
     } catch (error) {
       if (!(error instanceof ConcurrentPush) || attempt >= MAX_ATTEMPTS) throw error;
@@ -110,12 +117,12 @@ export async function removeEntry(
   }
   const sent = removal.next;
   const edited = entryIn(local, stack) ? editParts(local, new Map([[entryPart(stack), undefined]])) : local;
-  if (!edited?.document.spec) return { sent, localEntry: 'anchored' };
+  if (!edited?.document.spec) return { sent, push, localEntry: 'anchored' };
   const { path, shown, text } = local.file;
   await saveSpec({ path, shown, before: text, after: edited.file.text, name: cluster });
   if (sent !== removal.remote)
     await rememberMerge({ local: edited, remote: sent, sent: [entryPart(stack)], at: caller.clock.now() }, paths);
-  return { sent, localEntry: edited === local ? 'absent' : 'deleted' };
+  return { sent, push, localEntry: edited === local ? 'absent' : 'deleted' };
 }
 
 async function publish(
@@ -124,7 +131,7 @@ async function publish(
   by: string,
   paths: Paths,
   caller: Caller & TimedCaller,
-): Promise<void> {
+): Promise<Push> {
   const cluster = remote.document.name ?? '';
   const layer = { ...filterFiles(pushed.files, (path) => !isProjectPath(path)), ...project };
   const files = {
@@ -133,5 +140,12 @@ async function publish(
     ...specOriginFile(pushed, layer, remote.document.spec),
   };
   // No commit has this spec.
-  await publishLayer(destination, cluster, { layer: 'pushed', files, commit: null, by, base: pushed.digest });
+  const head = await publishLayer(destination, cluster, {
+    layer: 'pushed',
+    files,
+    commit: null,
+    by,
+    base: pushed.digest,
+  });
+  return head.pushed ?? pushed;
 }
