@@ -157,8 +157,8 @@ describe('the loss of all managers on which skep is installed', () => {
 
     // A requested backup would accept any data, so this waits for the scheduled one.
     const files = await eventually('shop_files is backed up again', 300_000, async () => {
-      const { text } = await site.start(['status', 'prod', '-o', 'json'], env).result;
-      const { backups = [] }: ClusterStatus = JSON.parse(text).status;
+      const { stdout } = await site.start(['status', 'prod', '-o', 'json'], env).result;
+      const { backups = [] }: ClusterStatus = JSON.parse(stdout).status;
       return backups.find(({ service, snapshot }) => service === 'shop_files' && snapshot?.bytes === 13) ?? null;
     });
     expect(files).not.toHaveProperty('notRestored');

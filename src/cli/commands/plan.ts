@@ -1,4 +1,5 @@
 import { badInput, EXIT } from '../../base/exit.ts';
+import { SKEP } from '../../model/commands.ts';
 import { isPending, type Planned, refusalOf } from '../../operations/preview/planned.ts';
 import { printable, printableJson } from '../../report/printable.ts';
 import { formatValidationErrors, type LocatedSpec } from '../../spec-files/spec-files.ts';
@@ -46,7 +47,7 @@ export const addPlan: AddCommand = ({ register, context, action }) => {
         planned.push(located);
         return readExpectedSpec(located, 'push', paths, context);
       }
-      const { plans, errors } = await collectPlans({ files, observed, changeSets, merge }, paths, context);
+      const { plans, errors, uncompared } = await collectPlans({ files, observed, changeSets, merge }, paths, context);
       const errorLines = formatValidationErrors(errors);
       for (const line of errorLines) printStderr(context, line);
       await printPlans(plans, errorLines, flags.output, context);
@@ -54,6 +55,11 @@ export const addPlan: AddCommand = ({ register, context, action }) => {
         const { reportUnsentEdits } = await import('../remote/unsent-edits.ts');
         await reportUnsentEdits(planned, 'plan', paths, { ...context, mirror: flags.mirror });
       }
+      for (const name of uncompared)
+        printStderr(
+          context,
+          `${name}: The spec's files were not compared with the controller's, because --observed reads only a status. To compare them: ${SKEP.status(name)}`,
+        );
       const refused = plans.filter((plan) => refusalOf(plan) !== null);
       for (const plan of refused)
         printStderr(context, printable(`${plan.location}: the controller would refuse this spec: ${refusalOf(plan)}`));

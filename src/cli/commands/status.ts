@@ -35,7 +35,9 @@ export const addStatus: AddCommand = ({ register, context, action }) => {
     action(async (name: string | undefined, flags: Flags) => {
       const paths = pathsOf(flags, context);
       const { status } = paths;
+      const reportDifferences = () => warnOfUnsentEdits(name, paths, { ...context, mirror: flags.mirror });
       if (flags.watch) {
+        await reportDifferences();
         const { watchStatus } = await import('../live/watch-status.ts');
         const { all = false, isControllerUnknown = false } = flags;
         return watchStatus({ statusDir: status, name: name ?? null, all, isControllerUnknown }, context);
@@ -45,23 +47,22 @@ export const addStatus: AddCommand = ({ register, context, action }) => {
         await (await import('../names/stack-for-cluster.ts')).assertNotAStack(name, fleet, paths.specs);
       const shown = name === undefined ? fleet : filterToCluster(fleet, name, paths);
       await printFleet(shown, flags, { name: name ?? null, statusDir: status }, context);
-      if (flags.output === 'tree' || flags.output === 'wide')
-        await warnOfUnsentEdits(shown, paths, { ...context, mirror: flags.mirror });
+      await reportDifferences();
       if (name === undefined) assertFleetComplete(fleet, status);
       return EXIT.success;
     }),
   );
 };
 
-async function warnOfUnsentEdits({ clusters }: Fleet, paths: Paths, context: CliContext): Promise<void> {
+async function warnOfUnsentEdits(name: string | undefined, paths: Paths, context: CliContext): Promise<void> {
   const installed = await installedClusters(paths.specs, context);
   if (installed.length === 0) return;
   const [{ reportUnsentEdits }, { allLocatedSpecs, readSpecDirectory }] = await Promise.all([
     import('../remote/unsent-edits.ts'),
     import('../../spec-files/spec-files.ts'),
   ]);
-  const shown = allLocatedSpecs(await readSpecDirectory(paths.specs)).filter(({ document }) =>
-    clusters.some(({ metadata }) => metadata.name === document.name),
+  const shown = allLocatedSpecs(await readSpecDirectory(paths.specs)).filter(
+    ({ document }) => name === undefined || document.name === name,
   );
   await reportUnsentEdits(shown, 'status', paths, context);
 }

@@ -2,10 +2,12 @@ import { dirname, resolve, sep } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import { minorOf } from '../../base/versions.ts';
 import type { PlanFacts } from '../../controller/plan/situation.ts';
+import { runsOnInstance } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Declared } from '../../model/declared.ts';
 import { awsCommandsOf } from '../../model/diagnosis.ts';
 import type { ClusterName } from '../../model/ids.ts';
+import { runsOnManagers } from '../../model/installed/layout.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { Forecast } from '../../model/plan.ts';
@@ -41,7 +43,7 @@ import {
 } from './observation-source.ts';
 import { observationErrors, recordOf } from './observe-cluster.ts';
 import type { Planned } from './planned.ts';
-import { readSavedObservations, savedClustersOf } from './saved-observations.ts';
+import { otherClusterWarnings, readSavedObservations, savedClustersOf } from './saved-observations.ts';
 
 export interface PlanOptions {
   /** Files, directories or cluster names. If empty, plans the whole specs directory and the clusters whose spec was removed. */
@@ -57,6 +59,8 @@ export interface PlanOptions {
 export interface CollectedPlans {
   readonly plans: readonly Planned[];
   readonly errors: readonly SpecValidationError[];
+  /** With `observed`: the clusters whose installed controller may have other parts and files than these. */
+  readonly uncompared: readonly string[];
 }
 
 /** Plans all requested clusters. Read-only. */
@@ -88,9 +92,18 @@ export async function collectPlans(options: PlanOptions, paths: Paths, deps: Pre
     for (const subject of selected) {
       const merged = saved === null && subject.located ? await options.merge?.(subject.located) : null;
       const plan = await planOne({ ...subject, ...merged }, source, options, deps);
-      if (plan !== null) plans.push(await withoutLinkedValues(plan, subject.located, paths));
+      if (plan === null) continue;
+      const file = subject.located?.file.path;
+      const warnings = [...(saved && file ? otherClusterWarnings(subject.name, file, saved) : []), ...plan.warnings];
+      plans.push(await withoutLinkedValues({ ...plan, warnings }, subject.located, paths));
     }
-    return { plans, errors: errors };
+    // Only a controller that follows git publishes its status.
+    const uncompared = selected.flatMap(({ name, located }) => {
+      const spec = located?.document.spec;
+      const isInstalled = spec && (runsOnManagers(spec) || runsOnInstance(spec));
+      return saved && isInstalled && !saved.specDirectories?.has(name) ? name : [];
+    });
+    return { plans, errors, uncompared };
   } finally {
     await source.close();
   }

@@ -1,6 +1,6 @@
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { repositoryOf } from '../../base/ask-git.ts';
+import { realPathOf, repositoryOf } from '../../base/ask-git.ts';
 import { badInput } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { isWithin } from '../../compose/project/entries.ts';
@@ -72,4 +72,14 @@ export async function savedClustersOf(specs: string, { observations, specDirecto
     const followed = specDirectories?.get(name);
     return root === null || followed === undefined || isWithin(directory, resolve(root, followed));
   });
+}
+
+/** A status file has only its cluster's name, so controllers that share the status branch overwrite each other's. */
+export function otherClusterWarnings(name: string, specFile: string, { specDirectories }: SavedObservations) {
+  const [followed, path] = [specDirectories?.get(name), realPathOf(specFile)];
+  const root = repositoryOf(path);
+  if (root === null || followed === undefined || isWithin(resolve(root, followed), path)) return [];
+  return [
+    `this plan may be wrong: the status of ${name} comes from the controller of ${followed}, and this spec is not in that directory. Clusters of one name cannot share the status branch`,
+  ];
 }

@@ -116,6 +116,13 @@ describe('skep plan', () => {
       ['paris', 'demo'],
       ['ohio', 'paris', 'demo'],
     ]);
+
+    // Each region has a cluster of one name, and the other region's controller has published last.
+    for (const name of ['paris', 'ohio']) await put(dir, `clusters/eu/${name}.yaml`, DEMO.replace('demo', name));
+    await run('plan', '--specs', 'clusters/eu', '--observed', 'status', '-o', 'markdown');
+    expect(stdout.text().match(/may be wrong: [^,]*/g)).toEqual([
+      'may be wrong: the status of ohio comes from the controller of clusters/us',
+    ]);
   });
 
   it('shows the hold of a spec for another region, and fails as for any cluster that it cannot observe', async () => {

@@ -44,7 +44,7 @@ async function withStackFile(settings = '') {
 }
 
 describe('a stack file that the controller does not have', () => {
-  it.each(['skep status', 'skep plan'])(
+  it.each(['skep status', 'skep status -o json', 'skep plan'])(
     'is named by %s until it is pushed, with the same exit code',
     async (command) => {
       const { type, dir, context } = await withStackFile();
@@ -62,6 +62,28 @@ describe('a stack file that the controller does not have', () => {
       expect(await type(command)).toEqual(unchanged);
     },
   );
+
+  it('is named once by skep status --watch', async () => {
+    const { type, dir, context, stdout } = await withStackFile();
+    await put(dir, FILE, 'services: {web: {image: "mon:2"}}\n');
+    const stop = new AbortController();
+    Object.assign(context, { signal: stop.signal });
+    const before = stdout.text().length;
+    const watch = type('skep status --watch');
+    await expect.poll(() => stdout.text().slice(before)).toContain('prod');
+    stop.abort();
+    const [code, warnings] = await watch;
+    expect([code, warnings.match(/^prod: .* stacks\/mon.yaml \(sent by /gm)?.length]).toEqual([0, 1]);
+  });
+
+  it('is not compared by skep plan --observed, which says so', async () => {
+    const { type, dir } = await withStackFile();
+    await put(dir, FILE, 'services: {web: {image: "mon:2"}}\n');
+    await put(dir, 'saved/.keep', '');
+    const [code, warnings] = await type('skep plan --observed saved');
+    expect([code, warnings]).toEqual([0, expect.stringMatching(/^prod: .* not compared/m)]);
+    expect((await runAdvice(warnings, 'skep status prod', type))[1]).toContain('stacks/mon.yaml (sent by ');
+  });
 
   it('is not compared if the manager does not send its files in time', async () => {
     const { type, servers, clock } = await withStackFile();
@@ -131,6 +153,41 @@ describe('skep push --remove-stack, on the managers', () => {
     expect([(await removal)[0], managers.sessions.length]).toEqual([0, 1]);
     expect(await readFile(join(dir, 'clusters/prod.yaml'), 'utf8')).not.toContain('mon');
     expect((await runAdvice(output(), SKEP.listVolumes('prod'), type))[0]).toBe(0);
+  });
+
+  it("waits, also when it is repeated, while the status is from before the stack's entry was sent", async () => {
+    const { type, managers, clock, reconcile, dir, output } = await withStackFile();
+    const lastPushOf = () => {
+      const { digest = '', at = 0 } = managers.fileSet?.pushed ?? {};
+      return { digest, at: new Date(at).toISOString() };
+    };
+    const spec = await readFile(join(dir, 'clusters/prod.yaml'), 'utf8');
+    reconcile({ lastPush: lastPushOf() });
+    await clock.step(1_000);
+    await put(dir, 'clusters/prod.yaml', spec.replace('}]', '}, {name: new, compose: [stacks/mon.yaml]}]'));
+    await type('skep push');
+    const waits = () => output().match(/has not accepted|removed stack new|nothing was removed/g);
+    const first = type('skep push --remove-stack new --yes-i-know prod');
+    await expect.poll(waits).not.toBeNull();
+    const second = type('skep push --remove-stack new --yes-i-know prod');
+    await expect.poll(waits).toHaveLength(2);
+    expect(waits()).toEqual(['has not accepted', 'has not accepted']);
+    reconcile({ lastPush: lastPushOf() });
+    await expect.poll(() => clock.step(1_000).then(waits)).toHaveLength(4);
+    expect([(await first)[0], (await second)[0]]).toEqual([0, 0]);
+  });
+
+  it('runs the step that a plain push advises for a retained stack', async () => {
+    const { type, dir, managers, clock, reconcile } = await withStackFile('  deletionPolicy: Retain\n');
+    const spec = await readFile(join(dir, 'clusters/prod.yaml'), 'utf8');
+    await put(dir, 'clusters/prod.yaml', spec.replace(/stacks: .*/, 'stacks: []'));
+    const [, warnings] = await type('skep push');
+    expect(warnings).toMatch(/volumes stay.*no longer in the spec: skep docker prod -- stack rm mon$/m);
+    reconcile({ services: [SERVICE] } as Partial<ClusterStatus>);
+    const removal = type('skep push --remove-stack mon --yes-i-know prod');
+    await expect.poll(() => managers.sessions[0]?.script.replaceAll("'", '')).toContain('docker prod -- stack rm mon');
+    reconcile();
+    await expect.poll(() => Promise.race([removal, clock.step(1_000)])).toEqual([0, expect.anything()]);
   });
 
   it('is refused for a stack that skep did not deploy, with other options, and if the controller follows git', async () => {
