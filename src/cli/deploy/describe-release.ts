@@ -47,7 +47,7 @@ export function describeRelease(plan: DeployPlan, show: (path: string) => string
   );
   const listed = (title: string, paths: readonly string[]) =>
     paths.length > 0 ? [`${title}: ${paths.map(nameOf).join(', ')}`] : [];
-  const { sentLines = [], lines, local, merge, keptFiles = [] } = release.spec;
+  const { sentLines = [], lines, local, merge, keptFiles } = release.spec;
   const isEdited = editsLocalSpec(plan, release);
   // The run that converts a stack sends the spec, and so says this once.
   const hasCopy = project.source !== project.home && existsSync(join(project.home, MANIFEST));
@@ -73,7 +73,7 @@ export function describeRelease(plan: DeployPlan, show: (path: string) => string
 
 /** For a pipeline's annotations: what the checkout has, and the controller does not get. */
 export function describeUnsentParts({ release, project }: DeployPlan): readonly string[] {
-  const { merge, keptFiles: files = [] } = release?.spec ?? {};
+  const { merge, keptFiles: files } = release?.spec ?? {};
   if (!merge) return [];
   // Each preview has an entry that is in no file.
   const decisions = merge.decisions.filter(
@@ -129,7 +129,7 @@ export function describeSecretResults(plan: DeployPlan): readonly string[] {
   return [
     // An operator who was asked has seen this in the plan.
     ...(request.isPrompted ? [] : describeKeptSecrets(plan)),
-    ...(changed.length > 0 ? [advice] : []),
+    ...(changed.length > 0 && !release?.spec.merge?.isBranchJob ? [advice] : []),
     ...(defaultEnvWarning ? [`Warning: ${defaultEnvWarning}.`] : []),
   ];
 }

@@ -22,7 +22,8 @@ export async function reportOutcome(
   context: DeployContext,
   cli: CliContext,
 ): Promise<boolean> {
-  const gitAdd = gitAddOf(plan, context.cwd);
+  // Nobody commits the entry of a preview.
+  const gitAdd = plan.release?.spec.merge?.isBranchJob ? null : gitAddOf(plan, context.cwd);
   if (gitAdd !== null) context.print(`skep commits nothing. To keep this version: ${gitAdd}`);
   annotateDifferences(describeUnsentParts(plan).map(redactor.redactCredentials), cli);
   if (!(await deliverFiles(plan, cli))) return false;

@@ -65,6 +65,33 @@ describe('skep push --remove-stack', () => {
     ]);
   });
 
+  it('leaves a copied stack removed once its own repository has deleted the entry, as printed', async () => {
+    const team = await aReleasedTeam();
+    const { ana } = team;
+    const entry = '    - {name: mon, compose: [mon.yaml], format: Compose, env: mon.env}\n';
+    await ana.commit('Add monitoring', {
+      [SPEC]: ana.read(SPEC).replace(/^ *stacks:\n/m, `$&${entry}`),
+      '.gitignore': `${ana.read('.gitignore')}mon.env\n`,
+      'clusters/mon.yaml': 'services: {web: {image: "mon:$TAG"}}\n',
+      'clusters/mon.env': 'TAG=1\n',
+    });
+    ana.git('push');
+    await ana.push();
+    await team.reconcile(5);
+    expect(servicesOf(team)).toContain('mon_web');
+    const blog = team.clone('blog');
+    blog.git('remote', 'set-url', 'origin', 'file:///blog');
+    blog.git('checkout', '--orphan', 'blog');
+    await blog.commit('Start the blog', { [SPEC]: specOf('demo') });
+    expect((await blog.removeStack('mon')).output).toContain('Delete its release workflow and its entry there');
+    await ana.commit('Remove monitoring', { [SPEC]: ana.read(SPEC).replace(entry, '') });
+    ana.git('push');
+    const { code, output } = await team.runner().deploy({ env: { SKEP_PIPELINE: 'true' } });
+    await ana.push();
+    await team.reconcile(5);
+    expect([code, entriesOf(team), servicesOf(team)], output).toEqual([0, ['shop'], ['shop_web']]);
+  });
+
   it('changes nothing without the right confirmation, or while another entry depends on the stack', async () => {
     const team = await withStaging();
     const { ana } = team;
@@ -175,6 +202,8 @@ describe('the recipe for previews', () => {
           ? runner.removeStack(values['remove-stack'] ?? '', { yesIKnow })
           : runner.secrets({ stack, yesIKnow, ...(values.purge && { purge: true }) }));
       expect(result.code, `${line}\n${result.output}`).toBe(0);
+      // Nothing may be sent from an unmerged branch, and nobody commits or saves what the job writes.
+      if (command === 'deploy') expect(result.output).not.toMatch(/skep push demo|git add|--save/);
     }
   }
 

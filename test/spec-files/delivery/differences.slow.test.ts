@@ -1,7 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
 import { runAdvice } from '../../support/run-advice.ts';
-import { aSharedController, copyRevertAndPush, MON_FILE, takeOffer, threeProjects, wikiWith } from './support/projects.ts';
+import {
+  aSharedController,
+  copyRevertAndPush,
+  MON_FILE,
+  takeOffer,
+  threeProjects,
+  wikiWith,
+} from './support/projects.ts';
 
 const SILENT = { isRefused: false, output: '' };
 const note = (pattern: RegExp) => ({ isRefused: false, output: expect.stringMatching(pattern) });
@@ -211,6 +218,18 @@ describe('the advice for a checkout that differs', () => {
     expect(controller.versions()).toMatchObject({ engine: 1, metadata: 0, preview: 1, blog: 1 });
   });
 
+  it.each(['release', 'push'] as const)("has no preview's entry in the copy that a %s offers", async (command) => {
+    const { controller, shop } = await aShop();
+    const colleague = controller.clone('shop');
+    colleague.commit({ engine: 2 });
+    await colleague.push();
+    colleague.edit({ preview: 1 });
+    await colleague.release('preview');
+    takeOffer(await shop[command]());
+    expect(shop.versions()).toEqual({ metadata: 0, engine: 2, shop: 1, mon: 1 });
+    expect((await shop[command]()).output).toMatch(/^The controller keeps its stacks.preview .*skep status demo$/);
+  });
+
   it("undoes no setting or file of another repository together with its own repository's", async () => {
     const { controller, shop } = await aShop();
     const blog = controller.repository('blog', { blog: 1, mon: 1 });
@@ -267,7 +286,7 @@ describe('the advice for a checkout that differs', () => {
 
   it('omits secrets and ignored files, but not a committed env file', async () => {
     const { shop } = await aShop();
-    const compose = `services: {web: {image: web, env_file: [tag.env, local.env]}}
+    const compose = `services: {web: {image: web, env_file: [tag.env, local.env], secrets: [key], configs: [site, own]}}
 secrets: {key: {file: key.txt}}
 configs: {site: {file: site.conf}, own: {file: own.conf}}
 `;

@@ -202,7 +202,9 @@ describe('a staging branch', () => {
     shop.commit({ engine: 2, shop: 2, staging: 2 });
     shop.git('checkout', 'main');
     const job = controller.job('shop', 'staging');
-    expect(await job.release('staging', true)).toEqual(note(/changes to engine, stacks.shop in .*skep push demo$/));
+    expect(await job.release('staging', true)).toEqual(
+      note(/changes to engine, stacks.shop in .*merged.*skep status demo$/),
+    );
     expect([await job.isAwaited(), (await shop.push()).isRefused]).toEqual([true, false]);
     expect(controller.versions()).toMatchObject({ engine: 1, shop: 1, staging: 2 });
 

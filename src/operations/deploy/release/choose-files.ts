@@ -8,7 +8,7 @@ import { filterFiles, projectPath, specsPath } from '../../../spec-files/deliver
 import { ignoredAmong } from '../../../spec-files/delivery/git/work-tree.ts';
 import { unseenPaths } from '../../../spec-files/delivery/overwrite-check.ts';
 import { differingFilesOf } from '../../../spec-files/delivery/parts/differing-files.ts';
-import type { Sent } from '../../../spec-files/delivery/parts/explain-merge.ts';
+import type { KeptFiles } from '../../../spec-files/delivery/parts/explain-merge.ts';
 import { withKeptFiles, withoutFilesOf } from '../../../spec-files/delivery/parts/merge-files.ts';
 import { partsWith, type SpecMerge } from '../../../spec-files/delivery/parts/merge-spec.ts';
 import { originsIn } from '../../../spec-files/delivery/parts/origins.ts';
@@ -48,10 +48,7 @@ export async function projectAfterRelease(
 interface SpecFileChoice {
   /** Relative to the specs directory. */
   readonly sent: readonly string[];
-  /** The files that still differ after the release. */
-  readonly kept: readonly Sent[];
-  /** For the plan, if the files could not be compared. */
-  readonly lines: readonly string[];
+  readonly kept: KeptFiles;
 }
 
 /** For the plan. Omits secrets, as `differingFilesOf` does. */
@@ -70,16 +67,15 @@ export async function chooseSpecFiles(
     const specs = { ...merge, local: withoutFilesOf(hasNoFiles, local) };
     const { changed, lacking } = await differingFilesOf(specs, paths, caller);
     const differing = [...changed, ...lacking];
-    if (differing.length === 0) return { sent: [], kept: [], lines: [] };
+    if (differing.length === 0) return { sent: [], kept: { differing: [] } };
     const after = parts.length > 0 ? await projectAfterRelease(merged, remote, set, paths, caller) : pushed.files;
     const isSent = (path: string): boolean => after[path] !== pushed.files[path];
     const originOf = originsIn(pushed, remote);
     const kept = differing.flatMap((path) => (isSent(path) ? [] : { part: specsPath(path), origin: originOf(path) }));
-    return { sent: differing.filter(isSent).map(specsPath), kept, lines: [] };
+    return { sent: differing.filter(isSent).map(specsPath), kept: { differing: kept } };
   } catch (error) {
     // A file that cannot be sent stops only the release that would send it, at its publication.
     if (!(error instanceof CliError)) throw error;
-    const line = `The files of ${local.file.shown} were not compared with the controller's: ${error.message}`;
-    return { sent: [], kept: [], lines: [line] };
+    return { sent: [], kept: { differing: [], error: error.message } };
   }
 }

@@ -11,9 +11,9 @@ import { readRemoteFiles } from '../../../spec-files/delivery/git/work-tree.ts';
 import {
   assertMergeable,
   describeKeptParts,
+  type KeptFiles,
   mayOfferForce,
   outdatedPartsOf,
-  type Sent,
   takeCommandOf,
   withSenders,
 } from '../../../spec-files/delivery/parts/explain-merge.ts';
@@ -42,8 +42,7 @@ export interface SpecChoice {
   readonly local: LocatedSpec;
   /** Set if the controller has a pushed spec. */
   readonly merge?: SpecMerge;
-  /** The files that differ, and that the controller keeps. */
-  readonly keptFiles?: readonly Sent[];
+  readonly keptFiles?: KeptFiles;
   /** By Compose service: the images under the local entry's `built` that this run deploys. */
   readonly images?: Readonly<Record<string, string>>;
   /** For the plan: the local edits that the run sends. */
@@ -86,7 +85,9 @@ export async function chooseSpec(
     undoes: async (commit: string) => isReplacing || undoesCommit(commit, controller.releaseOf(stack), source, caller),
     hasImages: unsent.length > 0,
   };
-  const merge = await mergeForRelease({ local, remote, pushed }, scope, paths, caller);
+  const isPipeline = caller.env.SKEP_PIPELINE === 'true';
+  const isBranchJob = isPipeline && scope.isOnlyEntry;
+  const merge = { ...(await mergeForRelease({ local, remote, pushed }, scope, paths, caller)), isBranchJob };
   await assertNoConflict(merge, paths);
   assertMergeable(merge);
   const sent = partsWith(merge, 'send');
@@ -98,7 +99,7 @@ export async function chooseSpec(
     ...files.sent.map((path) => `  file ${path}`),
   ];
   // A pipeline's checkout is discarded, so a copy into it would help nobody.
-  const offersCopy = outdatedPartsOf(merge).length > 0 && caller.env.SKEP_PIPELINE !== 'true';
+  const offersCopy = outdatedPartsOf(merge).length > 0 && !isPipeline;
   return {
     kind: 'pushed',
     base: merge.merged,
@@ -107,14 +108,11 @@ export async function chooseSpec(
     keptFiles: files.kept,
     ...(images.length > 0 && { images: Object.fromEntries(images) }),
     sentLines: sent.length > 0 && fields.length > 0 ? [`Also sends ${local.file.shown}:`, ...fields] : [],
-    lines: [
-      ...describeKeptParts(merge, {
-        takeCommand: offersCopy ? await takeCommandOf(merge, paths) : null,
-        stack,
-        files: files.kept,
-      }),
-      ...files.lines,
-    ],
+    lines: describeKeptParts(merge, {
+      takeCommand: offersCopy ? await takeCommandOf(merge, paths) : null,
+      stack,
+      files: files.kept,
+    }),
   };
 }
 

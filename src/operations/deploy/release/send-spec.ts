@@ -56,13 +56,16 @@ export async function specPublicationOf(
   paths: Paths,
   caller: Caller,
 ) {
-  const { local, merge, keptFiles = [] } = choice;
+  const { local, merge, keptFiles } = choice;
   const isFullyMerged =
     merge && partsWith(merge, 'keep', 'protect').length > 0 && partsWith(merge, 'skip').length === 0;
   return {
     merged: isFullyMerged ? localSpecAfter(choice, sent.file.text).document.spec : null,
     project: await projectAfterRelease(sent, merge?.remote, set, paths, caller),
-    spec: { isCommitted: sent.file.text === local.file.text && keptFiles.length === 0, isOwn: !merge?.kept.length },
+    spec: {
+      isCommitted: sent.file.text === local.file.text && !keptFiles?.differing.length,
+      isOwn: !merge?.kept.length,
+    },
   };
 }
 

@@ -37,7 +37,11 @@ export async function differingFilesOf(
   const readPushed = (file: string) => decodeText(Buffer.from(pushed.files[projectPath(specs, file)] ?? '', 'base64'));
   const entries = entriesIn(pushed.files, specs);
   const lackingFor = (isCompared: (part: string) => boolean): readonly string[] =>
-    referencedFilesOf(withoutFilesOf((part) => !isCompared(part), remote), readPushed, entries)
+    referencedFilesOf(
+      withoutFilesOf((part) => !isCompared(part), remote),
+      readPushed,
+      entries,
+    )
       .flatMap((file) => (existsSync(file) ? [] : projectPath(specs, file)))
       .filter((path) => path in pushed.files);
 

@@ -35,7 +35,9 @@ export function describeDifferences(
   }
   const undone = of('takeOther').flatMap(({ part, isPushed }) => (isPushed ? part : []));
   const blockers = [...differences.flatMap(({ part, blocksPush }) => (blocksPush ? part : [])), ...undone];
-  const absentFiles = partsIn(differences.filter(({ file, isAbsent, remedy }) => file && isAbsent && remedy !== 'pull'));
+  const absentFiles = partsIn(
+    differences.filter(({ file, isAbsent, remedy }) => file && isAbsent && remedy !== 'pull'),
+  );
   const lines = [
     ...line('pull', (names) => `This clone is behind the controller's ${names}. Run: ${pull}`),
     ...(absentFiles

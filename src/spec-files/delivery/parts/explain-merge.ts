@@ -19,19 +19,27 @@ export type Sent = Pick<Decision, 'part' | 'origin'>;
 export const withSenders = (all: readonly Sent[], label = 'sent by'): string =>
   all.map(({ part, origin: { by, at } }) => `${part} (${label} ${by}, ${dayAndTime(at)})`).join(', ');
 
+const mergeFirst = ({ document }: LocatedSpec): string =>
+  `Once that is merged, run on the default branch for the next step: ${SKEP.status(document.name ?? '')}`;
 const SENT_LABEL = "the controller's was sent by";
+
+export interface KeptFiles {
+  /** The files that still differ after a release, with their senders. */
+  readonly differing: readonly Sent[];
+  /** Why the files were not compared. */
+  readonly error?: string;
+}
 
 interface KeptAdvice {
   /** From `takeCommandOf`, if the operator can use it. */
   readonly takeCommand?: string | null;
   /** The stack that a release deploys. */
   readonly stack?: string;
-  /** The files that differ, and that a release does not send, with their senders. */
-  readonly files?: readonly Sent[];
+  readonly files?: KeptFiles | undefined;
 }
 
-export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files = [] }: KeptAdvice = {}) {
-  const { local, decisions, isIncomplete } = merge;
+export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files }: KeptAdvice = {}) {
+  const { local, decisions, isIncomplete, isBranchJob } = merge;
   const { shown } = local.file;
   const cluster = local.document.name ?? '';
   const outdated = outdatedPartsOf(merge);
@@ -49,11 +57,12 @@ export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files 
   );
   const unsent = [
     ...behind.map((one) => withSenders([one], SENT_LABEL)),
-    ...files.map((one) =>
+    ...(files?.differing ?? []).map((one) =>
       one.origin.version === ABSENT ? `${one.part} (the controller lacks it)` : withSenders([one], SENT_LABEL),
     ),
   ];
   const seeStatus = `For the next steps, run in a clone: ${SKEP.status(cluster)}`;
+  const pushStep = (purpose: string) => (isBranchJob ? mergeFirst(local) : `${purpose}: ${SKEP.push(cluster)}`);
   const isSendable = undone.every(({ verdict }) => verdict !== 'conflict');
   return [
     outdated.length > 0 &&
@@ -66,24 +75,30 @@ export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files 
     trimmed.length > 0 &&
       `The controller keeps ${namesOf(trimmed)}, because only a stack's own repository removes its entry.`,
     undone.length > 0 &&
-      `This release does not change ${withSenders(undone)}: another repository sent that, and ${shown} has an earlier version or none. ${isSendable ? `To send yours: ${SKEP.push(cluster)}` : seeStatus}`,
+      `This release does not change ${withSenders(undone)}: another repository sent that, and ${shown} has an earlier version or none. ${isSendable ? pushStep('To send yours') : seeStatus}`,
     unowned.length > 0 &&
-      `This release does not remove ${withSenders(unowned)}, which may belong to another repository. To remove what ${shown} lacks: ${SKEP.push(cluster)}`,
+      `This release does not remove ${withSenders(unowned)}, which may belong to another repository. ${pushStep(`To remove what ${shown} lacks`)}`,
     skipped.length > 0 &&
-      `This release does not send the changes to ${namesOf(skipped)} in ${shown}. To send them now: ${SKEP.push(cluster)}`,
-    unsent.length > 0 && `This release does not send your version of ${unsent.join(', ')}. ${seeStatus}`,
+      `This release does not send the changes to ${namesOf(skipped)} in ${shown}. ${pushStep('To send them now')}`,
+    unsent.length > 0 &&
+      `This release does not send your version of ${unsent.join(', ')}. ${isBranchJob ? mergeFirst(local) : seeStatus}`,
+    files?.error !== undefined && `The files of ${shown} were not compared with the controller's: ${files.error}`,
   ].filter((line) => line !== false);
 }
 
 export const outdatedPartsOf = ({ decisions }: SpecMerge): readonly Decision[] =>
   decisions.filter(({ verdict, outcome, isInScope }) => isInScope && verdict === 'outdated' && outcome === 'keep');
 
-/** The command that gives the local file the controller's version of each refused or outdated part. Its other edits stay. */
-export function takeCommandOf(merge: SpecMerge, paths: Paths): Promise<string | null> {
+/**
+ * The command that gives the local file the controller's version of each refused or outdated part. Its other edits stay. An entry that
+ * the file lacks and that stops no command is left out, because it may be a preview's. Null if no part remains.
+ */
+export async function takeCommandOf(merge: SpecMerge, paths: Paths): Promise<string | null> {
+  const isUnlisted = (part: string): boolean => stackOf(part) !== null && !partsOf(merge.local).has(part);
   const taken = merge.decisions.flatMap(({ part, verdict, outcome }) =>
-    outcome === 'refuse' || verdict === 'outdated' ? part : [],
+    outcome === 'refuse' || (verdict === 'outdated' && !isUnlisted(part)) ? part : [],
   );
-  return saveControllerSpec(withTakenParts(merge, taken), merge.local.file.path, paths);
+  return taken.length > 0 ? saveControllerSpec(withTakenParts(merge, taken), merge.local.file.path, paths) : null;
 }
 
 /** The local spec with the controller's version of these parts, and of all kept ones if it would otherwise be invalid. */
@@ -113,9 +128,11 @@ export function assertMergeable(merge: SpecMerge): void {
       `${local.file.shown} does not fit the parts that the controller keeps (${kept.join(', ')}):`,
       // The positions would be those of a text that is in no file.
       ...merged.document.errors.map(({ message }) => `  ${message}`),
-      skipped.length > 0
-        ? `Nothing was sent. To send your changes to ${skipped.join(', ')} too, first run: ${SKEP.push(local.document.name ?? '')}`
-        : 'Nothing was sent. Correct your file, or first change the other part in its own repository.',
+      skipped.length > 0 && merge.isBranchJob
+        ? `Nothing was sent. This release does not send the changes to ${skipped.join(', ')}. ${mergeFirst(local)}`
+        : skipped.length > 0
+          ? `Nothing was sent. To send your changes to ${skipped.join(', ')} too, first run: ${SKEP.push(local.document.name ?? '')}`
+          : 'Nothing was sent. Correct your file, or first change the other part in its own repository.',
     ].join('\n'),
   );
 }

@@ -31,6 +31,8 @@ export interface SpecMerge extends TwoSpecs {
   readonly earlier: Readonly<Record<string, string>>;
   /** The clone is shallow, and the history that a verdict needed could not be fetched. */
   readonly isIncomplete: boolean;
+  /** A pipeline releases a second stack from a branch. That branch is not merged, so no message may advise a push from it. */
+  readonly isBranchJob?: boolean;
 }
 
 type Judge = Awaited<ReturnType<typeof createJudge>>;
