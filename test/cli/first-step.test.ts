@@ -33,6 +33,18 @@ describe('without a cluster spec', () => {
   });
 });
 
+it("skep deploy names the guide to another repository's cluster, and lists the errors of a spec", async () => {
+  const { run, stderr, dir } = await createCliHarness();
+  await run('deploy');
+  expect(stderr.text()).toContain('docs/guides/several-applications.md');
+  await put(dir, 'clusters/prod.yaml', `${specOf('prod')}  unknown: 1\n`);
+  await put(dir, 'compose.yaml', 'services: {web: {image: web}}');
+  expect([await run('deploy', 'prod'), stderr.text()]).toEqual([
+    2,
+    expect.stringMatching(/prod.yaml:\d+:\d+: .*unknown/),
+  ]);
+});
+
 it('a mistyped cluster name does not lead to skep init', async () => {
   const { run, stderr, dir } = await createCliHarness();
   await put(dir, 'clusters/prod.yaml', specOf('prod'));

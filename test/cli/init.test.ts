@@ -304,7 +304,11 @@ describe('skep init', () => {
     ['only a worker', { s1: at(1, { role: 'worker', lines: engine('28.5.2', 'active', 'x') }) }, 'its managers'],
     ['a locked swarm', { s1: at(1, { lines: engine('28.5.2', 'locked') }) }, 'locked'],
     ['another cluster', { s1: aManager('record=owner shop') }, '--name shop'],
-    ["another owner's cluster", { s1: aManager('record=other prod') }, 'another directory'],
+    [
+      "another owner's cluster",
+      { s1: aManager('record=other prod') },
+      'copy that spec here (docs/guides/several-applications.md)',
+    ],
     ['a stopped engine', { s1: at(1, { lines: ['dockerd=yes'] }) }, ON_SERVER.startEngine()],
     ['live-restore', { s1: at(1, { lines: ['engine=28.5.2 inactive 0 true'] }) }, 'live-restore'],
     ['a host name twice', { s1: at(1), s2: at(2, { hostname: 's1' }) }, 'hostnamectl'],

@@ -115,6 +115,7 @@ describe('skep set-image', () => {
     const stack = 'format: Compose, compose: [shop.yml], released: true, built: {web: "web:1"}';
     expect((await setImage({}, stack, 'shop_web', 'web:1')).output).toContain('a later release may have replaced it');
     expect((await setImage({}, stack, 'shop_web', 'web:2')).output).toContain('The next release that builds');
+    expect((await setImage({}, `${stack}, edition: 2`, 'shop_web', 'web:2')).output).toContain('start period');
   });
 
   it('says that the spec lacks the entry of a released stack', async () => {

@@ -50,6 +50,12 @@ const CASES: readonly Case[] = [
     fix: { files: { 'prod.env': 'A=1' }, flags: ['--env', 'prod.env'] },
     entry: { env: 'stacks/myshop/prod.env' },
   },
+  {
+    advice: 'copy it into the project',
+    web: { ...IMAGE, env_file: '../outside.env' },
+    files: { '../outside.env': 'A=1' },
+    fix: { files: { 'inside.env': 'A=1' }, web: { ...IMAGE, env_file: 'inside.env' } },
+  },
   { advice: 'Omit it, and open the port in your firewall', web: IMAGE, flags: ['--open', '80'], fix: {} },
   {
     advice: 'Give the file another extension',

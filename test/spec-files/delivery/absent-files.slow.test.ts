@@ -11,7 +11,6 @@ const stackWith = (tag: number, config = 'c.conf'): string =>
 async function aShop(isShared: boolean, prepare?: (shop: Checkout) => void) {
   const controller = aSharedController();
   const shop = controller.repository('shop', { shop: 1, mon: 1 });
-  shop.write('demo.yaml', shop.text().replace('- name: mon\n', '- name: mon\n      format: Compose\n'));
   shop.write(MON_FILE, stackWith(1));
   for (const path of ['stacks/mon/rules/a.yml', RULE, CONFIG]) shop.write(path, path);
   prepare?.(shop);

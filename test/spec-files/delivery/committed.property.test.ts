@@ -1,23 +1,20 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import {
-  aSharedController,
-  type Checkout,
-  MON_FILE,
-  type SharedController,
-  takeOffer,
-  wikiWith,
-} from './support/projects.ts';
+import { aSharedController, type Checkout, MON_FILE, type SharedController, takeOffer } from './support/projects.ts';
 
 /**
- * The shop's main has a released stack and a stack file. Its laptop and a second repository send things that main never
+ * The shop's main has a released stack and a stack file, which mounts a directory. Its laptop and a second repository send things that main never
  * gets. `SKEP_TEST_SEQUENCES` sets the number of sequences.
  */
 
 const SEQUENCES = Number(process.env.SKEP_TEST_SEQUENCES ?? 2);
 
 const SETTINGS = ['metadata', 'engine'];
-const SUBJECTS = [...SETTINGS, 'shop', 'mon', MON_FILE];
+/** An edit adds this file to the mounted directory, or deletes it. */
+const RULE = 'stacks/mon/rules/b.yml';
+const FILES = [MON_FILE, RULE];
+const SUBJECTS = [...SETTINGS, 'shop', 'mon', ...FILES];
+const monWith = (n: number): string => `services: {web: {image: "mon:${n}", volumes: ["./rules:/etc/rules:ro"]}}\n`;
 const nameOf = (subject: string): string => (subject === 'shop' || subject === 'mon' ? `stacks.${subject}` : subject);
 
 const step = fc.record({
@@ -39,22 +36,33 @@ interface World {
 }
 
 function edit(checkout: Checkout, subjects: readonly string[], n: number): void {
-  checkout.edit(Object.fromEntries(subjects.flatMap((one) => (one === MON_FILE ? [] : [[one, n]]))));
-  if (subjects.includes(MON_FILE)) checkout.write(MON_FILE, wikiWith(n));
+  checkout.edit(Object.fromEntries(subjects.flatMap((one) => (FILES.includes(one) ? [] : [[one, n]]))));
+  if (subjects.includes(MON_FILE)) checkout.write(MON_FILE, monWith(n));
+  if (!subjects.includes(RULE)) return;
+  if (checkout.read(RULE)) return void checkout.git('rm', `clusters/${RULE}`);
+  checkout.write(RULE, `${n}`);
+  checkout.git('add', '--all');
 }
 
 const differencesOf = ({ controller, main }: World): readonly string[] =>
   SUBJECTS.filter((one) =>
-    one === MON_FILE ? main.read(one) !== controller.file(one) : main.versions()[one] !== controller.versions()[one],
+    FILES.includes(one) ? main.read(one) !== controller.file(one) : main.versions()[one] !== controller.versions()[one],
   );
+
+async function checkNoLoss({ controller, main }: World, act: () => Promise<unknown>): Promise<void> {
+  const hadRule = controller.file(RULE) !== '';
+  await act();
+  if (hadRule && main.read(RULE)) expect(controller.file(RULE), 'nothing deletes a file that main has').not.toBe('');
+}
 
 /** A release deploys a stack's file only with that stack's entry. */
 async function checkRelease({ controller }: World, checkout: Checkout, isReplacing = false) {
-  const [entry, file] = [controller.versions().mon, controller.file(MON_FILE)];
+  const [entry, files] = [controller.versions().mon, FILES.map(controller.file)];
   const result = await checkout.release('shop', isReplacing);
-  if (controller.file(MON_FILE) !== file) {
+  for (const file of FILES.filter((one, i) => controller.file(one) !== files[i])) {
+    expect(controller.file(file), 'a release deletes no file of a mounted directory').not.toBe('');
     expect(controller.versions().mon, 'a file travels only with its part').not.toBe(entry);
-    expect(checkout.planned()).toContain(MON_FILE);
+    expect(checkout.planned()).toContain(file);
   }
   return result;
 }
@@ -108,8 +116,16 @@ async function followAdvice(world: World, clone = world.controller.clone('shop')
   const output = await clone.differences();
   if (/\bcp /.test(output)) {
     takeOffer({ output });
+    clone.git('add', '--all');
     clone.commit();
     clone.git('revert', '--no-edit', 'HEAD');
+  }
+  if (output.includes('rename the mounted directory')) {
+    clone.git('mv', 'clusters/stacks/mon/rules', 'clusters/stacks/mon/renamed');
+    clone.write(MON_FILE, clone.read(MON_FILE).replace('./rules', './renamed'));
+    clone.commit();
+    world.main.write(MON_FILE, clone.read(MON_FILE));
+    return followAdvice(world, clone);
   }
   if (output.includes('skep deploy demo --name shop --replace')) await clone.release('shop', true);
   const pushed = output.includes('skep push demo') ? await clone.push() : null;
@@ -129,6 +145,10 @@ it("leaves each of main's parts and files in effect after its job, or names it",
     fc.asyncProperty(fc.array(step, { minLength: 4, maxLength: 6 }), remotes, async (steps, withRemote) => {
       const controller = aSharedController();
       const main = controller.repository('shop', { shop: 1, mon: 1 });
+      main.write(MON_FILE, monWith(0));
+      for (const path of ['stacks/mon/rules/a.yml', RULE]) main.write(path, path);
+      main.git('add', '--all');
+      main.commit();
       await main.push();
       await main.release();
       const blog = controller.repository('blog', { blog: 1 }, withRemote === 'both');
@@ -136,7 +156,7 @@ it("leaves each of main's parts and files in effect after its job, or names it",
       const world = { controller, main, laptop: controller.clone('shop'), blog, sentByBlog: new Map() };
       let n = 1;
       for (const one of steps) {
-        await apply(world, one, ++n);
+        await checkNoLoss(world, () => apply(world, one, ++n));
         const job = controller.job('shop');
         const { isRefused, output } = await checkRelease(world, job, one.isReplacing);
         const differing = differencesOf(world);
@@ -149,7 +169,7 @@ it("leaves each of main's parts and files in effect after its job, or names it",
         }
         expect(controller.versions().blog).toBeDefined();
       }
-      await followAdvice(world);
+      await checkNoLoss(world, () => followAdvice(world));
     }),
     { numRuns: SEQUENCES, endOnFailure: true },
   );

@@ -35,7 +35,7 @@ function textOf({ metadata = 0, engine, ...entries }: Versions): string {
     const entry = { name, compose: [`stacks/${name}/compose.yaml`], timeout: `${600 + (version ?? 0)}s` };
     return version === undefined
       ? []
-      : { ...entry, ...(name !== 'wiki' && name !== 'mon' && { format: 'Compose', released: true }) };
+      : { ...entry, ...(name !== 'wiki' && { format: 'Compose', ...(name !== 'mon' && { released: true }) }) };
   });
   const settings = { provider: 'simulated', managers: { count: 1 }, engine: engine && { version: `28.5.${engine}` } };
   const head = { apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec' };
@@ -148,7 +148,9 @@ export function aSharedController() {
       write,
       edit,
       versions: () => versionsIn(text()),
-      read: (path: string) => readFileSync(join(paths.specs, path), 'utf8'),
+      /** Empty if the file does not exist. */
+      read: (path: string) =>
+        existsSync(join(paths.specs, path)) ? readFileSync(join(paths.specs, path), 'utf8') : '',
       /** What the plan of the last release listed as sent. */
       planned: () => planned.join('\n'),
       /** The lines that `skep status` and `skep plan` print about this checkout. */
