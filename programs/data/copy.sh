@@ -40,7 +40,10 @@ advance_marker() {
 
 # The excluded directories were created by skep 0.6.
 copy() {
-  create_snapshot --tag "moving,swarm=${SKEP_SWARM-}" --files-from-verbatim "$TMPDIR/paths" \
+  local tags="moving,swarm=${SKEP_SWARM-}"
+  # The final copy may become the only one with the last writes. Without the tag swarm=, forget_copies cannot remove it.
+  [ "$SKEP_ROUND" != last ] || tags="way=files,moving,final-copy=${SKEP_SWARM-}"
+  create_snapshot --tag "$tags" --files-from-verbatim "$TMPDIR/paths" \
     --exclude .skep_coming --exclude '.skep_here*' --exclude '.skep_before_*' --exclude '.skep_moved_*' "$@"
 }
 

@@ -135,9 +135,15 @@ forget_snapshots() {
   done
 }
 
-# Removes the intermediate snapshots that copy.sh created for this service in this swarm.
+# Removes the intermediate snapshots that copy.sh created for this service in this swarm, but no final copy of a move.
 forget_copies() {
   restic_write forget --host "$SKEP_SERVICE" --tag "cluster=$SKEP_CLUSTER,moving,swarm=${SKEP_SWARM-}" --unsafe-allow-remove-all >/dev/null
+}
+
+# Removes the final copies of this service's moves that are a week older than its latest one. That bounds their number
+# for a service without backups. retention.ts applies the same rule after a backup.
+forget_superseded_final_copies() {
+  restic_write forget --host "$SKEP_SERVICE" --tag "cluster=$SKEP_CLUSTER,final-copy=${SKEP_SWARM-}" --group-by host --keep-within 7d >/dev/null
 }
 
 # Whether restic's only errors were files that the service deleted between the directory listing and the read.

@@ -274,6 +274,8 @@ export const ON_SERVER = {
   /** Copies a directory of the service's newest task on this node into the working directory. The image needs no tools. */
   copyFromTask: (service: string, path: string) =>
     `docker cp $(docker ps -qlf status=running -f label=com.docker.swarm.service.name=${service}):${quoteShellWord(path)} ${service}${path.replace(/[^\w.-]/g, '-')}`,
+  /** Needs the repository and its credentials in the environment. */
+  saveSnapshot: (id: string) => `restic restore ${id} --target DIRECTORY`,
   removeVolume: (volume: string) => `docker volume rm ${volume}`,
   /** Removes the copy of the record and the marker that claims the server. */
   removeSkepVolumes: () => 'docker volume ls -qf label=skep.owner | xargs -r docker volume rm',

@@ -3,9 +3,14 @@ import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { ON_SERVER } from '../../src/model/commands.ts';
 import type { DataResult } from '../../src/model/data/data-work.ts';
-import { type BackupHarness, RESTIC_IMAGE, startBackupHarness } from '../support/engine/backup-harness.ts';
+import { TAG } from '../../src/model/data/snapshot.ts';
+import { isoTime } from '../../src/model/iso-time.ts';
+import { saveSnapshotStep } from '../../src/model/problems/recovery-steps.ts';
+import { type BackupHarness, PASSWORD, RESTIC_IMAGE, startBackupHarness } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 /** Counts in a memory-mapped file until its input ends, and prints the last number. Only a write to a clean page changes the mtime. */
 const MMAP_WRITER = `
@@ -79,18 +84,57 @@ describe('the copies of a move', () => {
     await harness.docker('rm', '-f', 'late');
   });
 
-  it("are removed at the end, except those of another swarm, and the old data leaves the application's directory", async () => {
-    expect(await snapshotTags()).toEqual(Array(2).fill('cluster=prod,moving,swarm=one'));
+  it("are removed at the end, except the final one and those of another swarm, and the old data leaves the application's directory", async () => {
+    const final = 'cluster=prod,way=files,moving,final-copy=one';
+    expect(await snapshotTags()).toEqual(['cluster=prod,moving,swarm=one', final]);
+    for (const days of [6, 8]) {
+      const time = isoTime(Date.now() - days * 86_400_000)
+        .slice(0, 19)
+        .replace('T', ' ');
+      await harness.restic('backup', '--host', 'db', '--time', time, '--tag', `${final},days=${days}`, '/entry');
+    }
     await harness.restic('backup', '--host', 'db', '--tag', 'cluster=prod,moving,swarm=two', '/entry');
     const volume = 'skep-replaced-db_moved_1-0';
     expect(await harness.work('db', { kind: 'aside', sources, mark: '_moved_1' })).toEqual({
       problem: null,
       replaced: [volume],
     });
-    expect(await snapshotTags()).toEqual(['cluster=prod,moving,swarm=two']);
+    expect(await snapshotTags()).toEqual([`${final},days=6`, final, 'cluster=prod,moving,swarm=two']);
     const list = (name: string) =>
       harness.docker('run', '--rm', '-v', `${name}:/data`, RESTIC_IMAGE, 'ls', '-A', '/data');
     expect([await list('db'), await list(volume)]).toEqual(['', '.skep_before_1\ncounter']);
+  });
+
+  it('leave a final one that survives a pruning, and that the printed command saves', async () => {
+    const { backups = [] } = await harness.work('db', { kind: 'forget', backups: [] });
+    const { id = '', marks } = backups.at(-1) ?? {};
+    expect(marks).toEqual([TAG.moving, TAG.finalCopy('one')]);
+    const env = ['-e', `RESTIC_PASSWORD=${PASSWORD}`, '-e', `RESTIC_REPOSITORY=${harness.port.store.to}`];
+    const inRestic = (script: string) =>
+      harness.docker(
+        'run',
+        '--rm',
+        '--network',
+        'host',
+        ...env,
+        '-v',
+        'saved:/volume',
+        RESTIC_IMAGE,
+        'sh',
+        '-ec',
+        script,
+      );
+    const counter = await readFile(
+      join(await harness.volumeDirectory('skep-replaced-db_moved_1-0'), 'counter'),
+      'utf8',
+    );
+    const save = (line: string) => inRestic(`${line.replace('DIRECTORY', '/saved')} >&2; cat /saved/data/db/counter`);
+    expect(await runAdvice([saveSnapshotStep('', id)], ON_SERVER.saveSnapshot(id), save)).toBe(counter);
+    // The manual's command that fills a volume.
+    const fill = `restic restore ${id}:/data/db --target /volume --delete`;
+    expect(await inRestic(`touch /volume/older; ${fill} >&2; test ! -e /volume/older; cat /volume/counter`)).toBe(
+      counter,
+    );
   });
 
   it('can be swapped back in by a service that shares the volume, which keeps the current data', async () => {

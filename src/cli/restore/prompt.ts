@@ -1,5 +1,5 @@
 import { formatByteSize } from '../../model/bytes.ts';
-import { SKEP } from '../../model/commands.ts';
+import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import { latestSourceOf, type MoveSource } from '../../model/data/move-source.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import { describeDivergence, isBackupLater } from '../../model/problems/recovery-steps.ts';
@@ -155,19 +155,27 @@ export function moveSourceSteps(
   const { move } = status;
   const source = latestSourceOf(service, moveSourcesIn(status.volumes));
   const hasSameWrites = move?.state === 'Moved' && source?.node === move.from;
-  if (move?.keptSnapshot && !hasSameWrites && [move.service, ...(move.with ?? [])].includes(service))
-    return [
-      `The snapshot ${move.keptSnapshot} of the last move has later writes of ${service} than any backup, and the next pruning removes it. To save it with restic first, answer no (docs/guides/moves.md#if-the-source-fails)`,
-    ];
-  if (!source) return [];
+  const isInMove = move && [move.service, ...(move.with ?? [])].includes(service);
+  const snapshot = isInMove && !hasSameWrites && move.keptSnapshot;
+  return [
+    ...(snapshot
+      ? [
+          `The snapshot ${snapshot} of the last move has later writes of ${service} than any backup. To save it first, answer no and run: ${ON_SERVER.saveSnapshot(snapshot)} (docs/guides/moves.md#recover-the-final-snapshot)`,
+        ]
+      : []),
+    ...(source ? [describeSourceFiles(metadata.name, service, source, backupAt)] : []),
+  ];
+}
+
+function describeSourceFiles(cluster: string, service: string, source: MoveSource, backupAt?: number): string {
   const keep = `Leave the files that the move of ${service} set aside on ${source.node}`;
-  const command = SKEP.returnToSource(metadata.name, service, source.node);
+  const command = SKEP.returnToSource(cluster, service, source.node);
   if (source.isDiverged)
-    return [`${keep}: ${describeDivergence(service, source)}. To return to those files instead, run: ${command}`];
+    return `${keep}: ${describeDivergence(service, source)}. To return to those files instead, run: ${command}`;
   const files = `${keep}. They have all writes up to ${formatUtcTime(source.until)}`;
-  if (backupAt !== undefined && isBackupLater(backupAt, source)) return [`${files}, so this backup is newer`];
+  if (backupAt !== undefined && isBackupLater(backupAt, source)) return `${files}, so this backup is newer`;
   const comparison = backupAt === undefined ? '' : `, so they are newer than this backup`;
-  return [`${files}${comparison}. To lose fewer writes, answer no and run: ${command}`];
+  return `${files}${comparison}. To lose fewer writes, answer no and run: ${command}`;
 }
 
 export function returnSteps({ metadata, status }: StatusFile, service: string, source: MoveSource): readonly string[] {

@@ -1,6 +1,6 @@
 import { SKEP } from '../../model/commands.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
-import type { Move } from '../../model/data/move.ts';
+import { type Move, servicesInMove } from '../../model/data/move.ts';
 import { copiesOfSources } from '../../model/data/volumes.ts';
 import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -18,7 +18,9 @@ export function moveOf({ record, observed }: StatusInput): Pick<ClusterStatus, '
   const move = record?.backups?.move;
   if (!record?.backups || !move) return {};
   const keptSnapshot = keptSnapshotOf(record.backups);
-  if (move.phase === 'over' && observed.now - move.since > FINISHED_MOVE_VISIBLE_MS && !keptSnapshot) return {};
+  // The prompt of a restore names the snapshot.
+  const isNeeded = keptSnapshot && servicesInMove(move).some((name) => record.backups?.services[name]);
+  if (move.phase === 'over' && observed.now - move.since > FINISHED_MOVE_VISIBLE_MS && !isNeeded) return {};
   const { service, others, from, to, asked, awayMs } = move;
   const downtime = awayMs === undefined ? {} : { awaySeconds: Math.round(awayMs / 1_000) };
   const companions = others && { with: Object.keys(others) };

@@ -48,8 +48,6 @@ export const moveSchema = z.object({
   version: z.exactOptional(z.number()),
   /** Set once a final copy is in the repository: the version of the stopped service for which `copied` has every write. */
   finalVersion: z.exactOptional(z.number()),
-  /** The snapshot of the final copy, which a cancellation has left in the repository because the source had failed. */
-  keptSnapshot: z.exactOptional(z.string()),
   /** For a rollout's move: since when every attempt to observe its work has failed. */
   unobservedSince: z.exactOptional(z.number()),
   /** True: the destination has all the data, so the service may be pinned there. */

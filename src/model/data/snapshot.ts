@@ -40,6 +40,8 @@ export const TAG = {
   continues: (id: string): string => `continues=${id}`,
   /** A copy that a move made of files in use. It is not a backup. */
   moving: 'moving',
+  /** With `moving`, in place of `swarm`: the copy that a move in this swarm took while its services were stopped. */
+  finalCopy: (swarm: string): string => `final-copy=${swarm}`,
   /** restic could not read every file, and the repository refused to remove the snapshot. It is not a backup. */
   incomplete: 'incomplete',
 } as const;

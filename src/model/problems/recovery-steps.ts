@@ -1,6 +1,6 @@
-import { SKEP } from '../commands.ts';
+import { ON_SERVER, SKEP } from '../commands.ts';
 import { type BackupsRecord, lastGoodOf } from '../data/backups.ts';
-import { hasFailedAside, servicesInMove } from '../data/move.ts';
+import { servicesInMove } from '../data/move.ts';
 import type { MoveSource } from '../data/move-source.ts';
 import { type Advice, commandStep, losingData, type NextStep } from '../diagnosis.ts';
 import { formatUtcTime } from '../iso-time.ts';
@@ -66,20 +66,23 @@ export function recoverySteps(
 
 type MoveRecord = Pick<BackupsRecord, 'move' | 'services'>;
 
-/**
- * The final snapshot of the last move, while it is later than any backup. That of a canceled move counts until its services
- * run again. A move that could not set its source's files aside leaves it too, and it counts until a backup or a restore.
- */
+/** The final snapshot of the last move, however that ended, until its services have been backed up or restored. */
 export function keptSnapshotOf({ move, services }: MoveRecord): string | undefined {
-  if (move?.phase !== 'over') return undefined;
-  const { why, keptSnapshot, awayMs, copied, stoppedAt = 0 } = move;
-  if (why !== undefined) return awayMs === undefined ? keptSnapshot : undefined;
+  if (move?.finalVersion === undefined || (move.phase !== 'over' && move.why === undefined)) return undefined;
   const isSuperseded = servicesInMove(move).some((name) => {
     const entry = services[name];
-    return entry && Math.max(lastGoodOf(entry)?.at ?? 0, entry.swappedAt ?? 0) > stoppedAt;
+    return entry && Math.max(lastGoodOf(entry)?.at ?? 0, entry.swappedAt ?? 0) > (move.stoppedAt ?? 0);
   });
-  return hasFailedAside(move) && !isSuperseded ? copied?.id : undefined;
+  return isSuperseded ? undefined : move.copied?.id;
 }
+
+/** Reads the final snapshot of a move, which `skep restore` cannot use. */
+export const saveSnapshotStep = (condition: string, snapshot: string): NextStep =>
+  commandStep(
+    `${condition} save that snapshot: `,
+    ON_SERVER.saveSnapshot(snapshot),
+    ' (docs/guides/moves.md#recover-the-final-snapshot)',
+  );
 
 /**
  * Precedes the restore of a backup for a service whose node is lost, if a move has left a later copy.
@@ -93,7 +96,11 @@ export function keptSnapshotAdvice(
   const move = record?.move;
   const snapshot = move && servicesInMove(move).includes(service) && keptSnapshotOf(record);
   if (!snapshot || (move.why === undefined && source?.node === move.from)) return false;
-  return `before you restore a backup, save the snapshot ${snapshot} with restic (docs/guides/moves.md#if-the-source-fails): it has all writes up to ${formatUtcTime(move.stoppedAt ?? move.since)}`;
+  const until = formatUtcTime(move.stoppedAt ?? move.since);
+  return saveSnapshotStep(
+    `the final snapshot of its move has all writes up to ${until}. Before you use older data,`,
+    snapshot,
+  );
 }
 
 export const isRestoreStep = ({ command }: NextStep): boolean => command?.split(' ').includes('--lost-node') === true;

@@ -63,7 +63,7 @@ const move = z.strictObject({
     .string()
     .optional()
     .describe(
-      'The final snapshot of a move whose source failed; present until the service runs again after a cancellation, and otherwise until its next backup or restore',
+      'The final snapshot of a move that has ended or was canceled; present until the next backup or restore of its services',
     ),
 });
 

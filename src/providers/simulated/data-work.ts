@@ -1,5 +1,5 @@
 import type { DataAction, DataResult, DataWork, Swap } from '../../model/data/data-work.ts';
-import type { Snapshot } from '../../model/data/snapshot.ts';
+import { type Snapshot, TAG } from '../../model/data/snapshot.ts';
 import { sha256 } from '../../model/hash.ts';
 import type { StackContainer } from '../stacks.ts';
 import { type Contents, EMPTY, replaceContents, setContentsAside, sourceOn, writesIn } from './disk-contents.ts';
@@ -11,6 +11,8 @@ import type { World, WorldHelper, WorldMachine, WorldSnapshot } from './world.ts
 const JOB_DURATION_MS = 3_000;
 /** How long a move's final copy, and a major upgrade's dump, wait for containers that are stopping, as on a real node. */
 const EXIT_WAIT_MS = { copy: 15_000, dump: 120_000 };
+/** As in repository.sh. */
+const FINAL_COPY_MS = 7 * 86_400_000;
 const DEFAULT_BACKUP_BYTES = 1_000_000;
 /** A major upgrade compares the rows of its dump with those that it has loaded. */
 const COUNTED_ROWS = { proof: { of: 'rows', count: 1 } } as const;
@@ -52,6 +54,21 @@ function volumesRequiredIdle(action: DataAction): readonly string[] {
 export const snapshotsIn = ({ copies = [] }: World): readonly Snapshot[] =>
   copies.flatMap(({ id, service, at, bytes, way, marks = [] }) => (way ? { id, service, at, bytes, way, marks } : []));
 
+/** The final copies of moves, which restic lists with the backups. */
+const finalCopiesIn = ({ copies = [] }: World): readonly Snapshot[] =>
+  copies.flatMap(({ id, service, at, bytes, isFinal, marks }) =>
+    isFinal && marks ? { id, service, at, bytes, way: 'files' as const, marks } : [],
+  );
+
+/** The snapshots that the end of a move of this service leaves. */
+function afterMove(snapshots: readonly WorldSnapshot[], service: string): WorldSnapshot[] {
+  const latest = snapshots.findLast((snapshot) => snapshot.isFinal && snapshot.service === service)?.at ?? 0;
+  return snapshots.filter(
+    (snapshot) =>
+      snapshot.way || snapshot.service !== service || (snapshot.isFinal && latest - snapshot.at < FINAL_COPY_MS),
+  );
+}
+
 /** When each container on a machine that mounts a volume will exit. Infinity unless it is stopping. */
 function exitsOfUsers(
   { swarms }: World,
@@ -90,7 +107,10 @@ export function settleDataJobs(world: World): void {
 
 function finish(world: World, machine: WorldMachine, { id, service, act, begunAt }: WorldHelper): DataResult {
   const snapshots = world.copies ?? [];
-  const backups = () => snapshotsIn(world).filter((snapshot) => snapshot.service === service);
+  const backups = () =>
+    [...snapshotsIn(world), ...finalCopiesIn(world)]
+      .filter((snapshot) => snapshot.service === service)
+      .sort((a, b) => a.at - b.at);
   const activeBytes = activeBytesOf(world, service, begunAt);
   const contentsOf = (volumes: readonly string[]) => ({
     volumes,
@@ -108,6 +128,7 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
           at: begunAt,
           bytes: DEFAULT_BACKUP_BYTES,
           isFinal: act.round === 'last',
+          ...(act.round === 'last' && { marks: [TAG.moving, TAG.finalCopy(world.record?.swarmId ?? '')] }),
           ...contentsOf(act.sources),
         },
       ];
@@ -142,7 +163,7 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
       return swap(world, machine, service, act);
     case 'aside':
       setContentsAside(world, machine, act.sources, { service, mark: act.mark });
-      if (world.copies) world.copies = snapshots.filter((snapshot) => snapshot.way || snapshot.service !== service);
+      if (world.copies) world.copies = afterMove(snapshots, service);
       return { problem: null };
     case 'discard':
       unstage(machine, act.mark);

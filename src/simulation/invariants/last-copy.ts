@@ -9,12 +9,12 @@ import { removals } from './tasks.ts';
 
 const writesOfSnapshot = ({ writes = {} }: WorldSnapshot): readonly Writes[] => Object.values(writes);
 
-/** The writes of every volume and snapshot that remains without this machine, or without this snapshot. */
+/** The writes of every volume and snapshot that remains without this machine. */
 const survivorsOf = (world: World, deleted: unknown): readonly Writes[] => [
   ...world.machines
     .filter((machine) => machine !== deleted)
     .flatMap((machine) => (machine.things ?? []).map((resource) => writesIn(world, machine, resource))),
-  ...(world.copies ?? []).filter((snapshot) => snapshot !== deleted).flatMap(writesOfSnapshot),
+  ...(world.copies ?? []).flatMap(writesOfSnapshot),
 ];
 
 /** The volume whose writes the copies lack. Undefined if they have them all. */
@@ -45,16 +45,23 @@ export const S43: Invariant = (trace) => {
   return [...machines, ...forgottenFinalCopies(trace)];
 };
 
-const forgottenFinalCopies = (trace: Trace): readonly Violation[] =>
-  changesOf(trace, 'begin-data-work').flatMap(({ before, after, at, cluster }) => {
-    const started = after?.machines.find(
-      ({ id, helper }) => helper?.id !== before?.machines.find((machine) => machine.id === id)?.helper?.id,
-    )?.helper;
-    if (!after || started?.act.kind !== 'aside') return [];
-    const final = after.copies?.findLast(({ service, isFinal }) => isFinal && service === started.service);
-    const [lost] = (final ? writesOfSnapshot(final) : []).flatMap(
-      (writes) => lostWritesOf(writes, survivorsOf(after, final)) ?? [],
-    );
-    const why = `${cluster}: the final copy of ${started.service} is removed, and has the last copy of writes to ${lost}`;
-    return lost ? { invariant: 'S43', at, why } : [];
+/** One piece of work runs at a time, so it has removed the snapshots that are gone when the next one begins. */
+function forgottenFinalCopies(trace: Trace): readonly Violation[] {
+  const changes = changesOf(trace);
+  const begun = changesOf(trace, 'begin-data-work');
+  return begun.flatMap(({ after, at, cluster }, index) => {
+    const later =
+      begun.slice(index + 1).find((change) => change.cluster === cluster) ??
+      changes.findLast((change) => change.cluster === cluster && change.after);
+    const remaining = later?.after?.copies?.map(({ id }) => id);
+    if (!after?.copies || !remaining) return [];
+    const rest = { ...after, copies: after.copies.filter(({ id }) => remaining.includes(id)) };
+    return after.copies
+      .filter(({ id, isFinal }) => isFinal && !remaining.includes(id))
+      .flatMap((final) => {
+        const [lost] = writesOfSnapshot(final).flatMap((writes) => lostWritesOf(writes, survivorsOf(rest, null)) ?? []);
+        const why = `${cluster}: the final copy of ${final.service} is removed, and has the last copy of writes to ${lost}`;
+        return lost ? { invariant: 'S43' as const, at, why } : [];
+      });
   });
+}

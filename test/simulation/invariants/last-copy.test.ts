@@ -52,7 +52,10 @@ describe('S43: the last copy of a write', () => {
       const act = { kind: 'aside', sources: ['data'], mark: '_moved_1' } as const;
       machineIn(after, 'web-2').helper = { id: 'tidy', service: 'shop', act, begunAt: 0, endsAt: 0, result: null };
     });
-    expect(INVARIANTS.S43(aTrace([tidy]))).toHaveLength(violations);
+    const nextWith = (copies: readonly WorldSnapshot[]) =>
+      anEffect('end-data-work', world, (after) => void Object.assign(after, { copies }));
+    expect(INVARIANTS.S43(aTrace([tidy, nextWith([])]))).toHaveLength(violations);
+    expect(INVARIANTS.S43(aTrace([tidy, nextWith(world.copies)]))).toEqual([]);
   });
 });
 

@@ -14,7 +14,7 @@ import {
   TAG,
   volumesOf,
 } from '../../../model/data/snapshot.ts';
-import { expiredSnapshots, isFromThisSwarm } from './retention.ts';
+import { expiredFinalCopies, expiredSnapshots, isFromThisSwarm } from './retention.ts';
 
 /** Updates a service's entry in the backups record with the result of a backup. */
 
@@ -90,7 +90,11 @@ export function afterBackup(
   const isAccepted = operation.request && !made.marks.includes(TAG.notRestored(notRestored?.id ?? ''));
   const entry = { ...withoutRestoreState, ...(notRestored !== undefined && !isAccepted && { notRestored }) };
   const withGoodSnapshot = { ...entry, good: toRecordedSnapshot(made) };
-  const expired = operation.isScheduled ? expiredSnapshots(snapshots, withGoodSnapshot, declared.keep, now) : [];
+  if (!operation.isScheduled) return withGoodSnapshot;
+  const expired = [
+    ...expiredSnapshots(snapshots, withGoodSnapshot, declared.keep, now),
+    ...expiredFinalCopies(result.backups ?? [], withGoodSnapshot, declared.keep),
+  ];
   return expired.length > 0 ? { ...withGoodSnapshot, expired } : withGoodSnapshot;
 }
 

@@ -1,12 +1,14 @@
 import type { RetentionPolicy } from '../../../model/cluster-spec/backups-schema.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
-import { goodSnapshots, type Snapshot, swarmOf } from '../../../model/data/snapshot.ts';
+import { goodSnapshots, type Snapshot, swarmOf, TAG } from '../../../model/data/snapshot.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 
 const DAY_MS = 86_400_000;
 /** Every snapshot is retained this long, so a backup taken just after a mistake never displaces the one before it. */
 const MIN_AGE_MS = 2 * DAY_MS;
+/** Time to save the last writes of a move after an older backup was restored. repository.sh has the same value. */
+const FINAL_COPY_MS = 7 * DAY_MS;
 /** 1 January 1970 was a Thursday. */
 const DAYS_SINCE_MONDAY = 3;
 
@@ -48,6 +50,23 @@ export function expiredSnapshots(
     for (const id of [...newestByPeriod.values()].slice(0, keep[period])) retained.add(id);
   }
   return ownSnapshots.flatMap(({ id, at }) => (retained.has(id) || now - at < MIN_AGE_MS ? [] : [id]));
+}
+
+/**
+ * The IDs of the final copies of moves that the last good backup supersedes. However its move ended, such a copy stays until
+ * the repository has a good backup, or another final copy, of the same service that was taken a week later.
+ * @param snapshots all snapshots of one service
+ */
+export function expiredFinalCopies(
+  snapshots: readonly Snapshot[],
+  { swarm = '', good, notRestored, displacedFrom }: ServiceBackupRecord,
+  keep: RetentionPolicy,
+): readonly string[] {
+  // The backups of a service that runs without its data supersede nothing.
+  if (keep === 'All' || !good || notRestored || displacedFrom) return [];
+  return snapshots.flatMap(({ id, at, marks }) =>
+    marks.includes(TAG.finalCopy(swarm)) && good.at - at >= FINAL_COPY_MS ? [id] : [],
+  );
 }
 
 /**

@@ -3,6 +3,7 @@ import type { Move } from '../../../model/data/move.ts';
 import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
+import { saveSnapshotStep } from '../../../model/problems/recovery-steps.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 
@@ -22,7 +23,7 @@ const isTerminating = ({ machine: { leaving, instance } }: Node): boolean =>
   leaving?.cause === 'spot' || leaving?.cause === 'terminating' || instance?.state === 'terminated';
 
 /** Whether the service could not return to the source of its move now. */
-export function isSourceUnusable({ from }: Move, situation: LiveSituation): boolean {
+function isSourceUnusable({ from }: Move, situation: LiveSituation): boolean {
   const source = memberNamed(from, situation);
   return source?.member?.state !== 'ready' || source.machine.state === 'stopped' || isTerminating(source);
 }
@@ -64,18 +65,19 @@ export function reasonDestinationLost({ to }: Move, situation: LiveSituation): s
 
 /** The hold for a move that is late without its source, or was canceled and has left its service down. Otherwise null. */
 export function failedSourceHold(move: Move, situation: LiveSituation): Hold | null {
-  const { service, from, to, stoppedAt = 0, limitMs, trouble, keptSnapshot, why, copied } = move;
+  const { service, from, to, stoppedAt = 0, limitMs, trouble, finalVersion, why, copied } = move;
   const { record, swarm, now } = situation;
   const writes = `has every write up to the stop at ${formatUtcTime(stoppedAt)}`;
   const common = { reason: 'DataMissing', what: `start ${service}` } as const;
-  if (keptSnapshot !== undefined && move.awayMs === undefined && isSourceUnusable(move, situation)) {
+  const isCanceled = why !== undefined && finalVersion !== undefined && move.awayMs === undefined;
+  if (isCanceled && copied && isSourceUnusable(move, situation)) {
     if (!swarm.services.some(({ name, replicas }) => name === service && replicas)) return null;
     return {
       ...common,
-      why: `${from} has failed or is being terminated, and the move to ${to} was canceled: ${why}. The snapshot ${keptSnapshot} in the backup repository ${writes}`,
+      why: `${from} has failed or is being terminated, and the move to ${to} was canceled: ${why}. The snapshot ${copied.id} in the backup repository ${writes}`,
       ...clearedBy(
         `if ${from} still exists, bring it back`,
-        `otherwise save that snapshot with restic before you restore a backup, because the next pruning after a restore removes it`,
+        saveSnapshotStep('otherwise, before you restore a backup,', copied.id),
       ),
     };
   }

@@ -129,20 +129,6 @@ export const withDowntime = (move: Move, observation: MoveObservation): Move =>
     ? { ...move, awayMs: observation.now - (move.stoppedAt ?? observation.now) }
     : move;
 
-/**
- * Whether the cleanup of a canceled move waits for the service to run on the source again. It removes the final copy, and
- * the swarm notices a failed source only after a while.
- */
-export const isTidyDeferred = ({ phase, finalVersion, awayMs, replicas, since }: Move, now: number): boolean =>
-  phase === 'tidy' &&
-  finalVersion !== undefined &&
-  awayMs === undefined &&
-  replicas > 0 &&
-  now - since < START_TIMEOUT_MS;
-
-/** Ends a canceled move without its cleanup, which would remove the final copy. */
-export const skipTidy = (move: Move, now: number): Move => enterPhase(move, 'over', now);
-
 /** Whether every service that the move stopped runs all its replicas again, which ends the downtime. */
 function isRunningAgain({ stoppedAt, phase, service, replicas, others }: Move, observation: MoveObservation): boolean {
   if (stoppedAt === undefined || !['aside', 'tidy', 'over'].includes(phase)) return false;

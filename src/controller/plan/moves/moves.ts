@@ -9,19 +9,10 @@ import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
-import { isFinishingWithoutSource, isSourceUnknown, isSourceUnusable, reasonDestinationLost } from './failed-source.ts';
+import { isFinishingWithoutSource, isSourceUnknown, reasonDestinationLost } from './failed-source.ts';
 import { checkImages } from './image-check.ts';
 import { jobsInMove, mayMove, reasonNotAcceptingTasks, volatileReasonAmong } from './may-move.ts';
-import {
-  cancelMove,
-  isStoppedByMove,
-  isTidyDeferred,
-  type MoveObservation,
-  type MovePlan,
-  planMove,
-  skipTidy,
-  withDowntime,
-} from './move.ts';
+import { cancelMove, isStoppedByMove, type MoveObservation, planMove, withDowntime } from './move.ts';
 import { machineOf, operationForPhase, standbysFor, workForPhase } from './phase-work.ts';
 import { reasonToStopWaiting, withObservation, withoutPatience } from './unattended.ts';
 
@@ -211,7 +202,6 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
   const isCleanup = move.phase === 'aside' || move.phase === 'tidy';
   const timeout = isCleanup && reasonToStopWaiting(move, order?.kind === 'abort', situation);
   const result = (work && workResultOf(work, situation)) ?? (timeout ? { problem: timeout } : null);
-  const isDeferred = isTidyDeferred(move, situation.now);
   const problem = work && workErrorOf(work, situation);
   const images = checkImages(move, situation);
   if (images.failure?.isCertain) return recordPhase(cancelMove(move, situation.now, images.failure.why), situation);
@@ -223,9 +213,7 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
   // A round of copying does not end, and so the service does not stop, before the images are checked.
   const isWaiting = isRoundOver && (images.isPending || order?.kind === 'wait');
   const observation = observeMove(move, situation, isWaiting ? null : result);
-  const plan = planMove(problem ? { ...move, trouble: problem } : move, observation);
-  const { placement, others } = plan;
-  const next = withKeptSnapshot(move, plan, situation);
+  const { next, placement, others } = planMove(problem ? { ...move, trouble: problem } : move, observation);
   const reason = `${move.service} is moving to ${move.to} with its data`;
   const placements = { ...others, ...(placement && { [move.service]: placement }) };
   const steps = situation.swarm.services.flatMap(({ id, name, version }): readonly Step[] => {
@@ -233,7 +221,7 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
     return placement ? [{ kind: 'place-service', service: id, name, version, to: placement, why: reason }] : [];
   });
   if (next.phase === move.phase && next.since === move.since && (work || operationForPhase(move) === null)) {
-    const startSteps = work && result === null && !isDeferred ? startWorkSteps(work, situation) : [];
+    const startSteps = work && result === null ? startWorkSteps(work, situation) : [];
     const state = { move: next, ...(work && { work }) };
     return {
       steps: [...steps, ...startSteps, ...images.steps],
@@ -246,21 +234,6 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
   const emptied = result?.problem === null && renamedOn;
   const { nextRecord, requeueAfterMs } = recordPhase(emptied ? { ...next, emptied } : next, situation);
   return { steps: [...steps, ...standbysFor(next, situation)], nextRecord, requeueAfterMs };
-}
-
-/**
- * The planned state of a move, unless it was canceled after its final copy and its source has failed. It then ends without
- * its cleanup, and records the snapshot that remains.
- */
-function withKeptSnapshot(move: Move, { next, others }: MovePlan, situation: LiveSituation): Move {
-  const { now, record, data } = situation;
-  const { why, finalVersion, copied, awayMs } = next;
-  if (why === undefined || finalVersion === undefined || !copied || awayMs !== undefined) return next;
-  const isEnding = next.phase === 'over' || (move.phase === 'tidy' && Object.keys(others).length === 0);
-  const isTidying = move.phase === 'tidy' && data?.helper.ok && data.helper.value?.id === record.backups?.work?.id;
-  return isEnding && !isTidying && isSourceUnusable(move, situation)
-    ? { ...skipTidy(next, now), keptSnapshot: copied.id }
-    : next;
 }
 
 /** The delay until the move is checked again, in ms. It is shortest early in each phase of the downtime. */

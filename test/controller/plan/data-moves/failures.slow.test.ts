@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
-import { SKEP } from '../../../../src/model/commands.ts';
+import { ON_SERVER, SKEP } from '../../../../src/model/commands.ts';
 import { replacedIdOf } from '../../../../src/model/data/replaced-data.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { pinnedNodeFromConstraints } from '../../../../src/model/policy/pinned-node.ts';
@@ -36,6 +36,7 @@ async function aRollout(services: object = DATABASE, spec: object = {}, workers 
     start: (machine = 'second') => shop.commit(machine, {}, spec),
     pin: (name = 'shop_db') => pinnedNodeFromConstraints({ constraints: serviceNamed(name)?.constraints ?? [] }),
     snapshots: () => world()?.copies?.map(({ id }) => id) ?? [],
+    snapshotsOfMoves: () => world()?.copies?.flatMap(({ id, way }) => (way ? [] : id)) ?? [],
     /** A new leader stores each service that has a virtual IP again, which changes the service's version. */
     electLeader: () =>
       sim.worlds.change(sim.cluster, 'set-swarm', new AbortController().signal, ({ world: current }) => {
@@ -140,7 +141,9 @@ describe('a source that fails after the final copy', () => {
     expect(shop.snapshots()).toContain(snapshot);
     expect(shop.status().holds.find(({ reason }) => reason === 'DataMissing')?.why).toContain(snapshot);
     const down = problemsOf(shop.status()).filter(({ reason }) => ['ServiceDown', 'StackDegraded'].includes(reason));
-    expect(down.map(({ nextSteps }) => nextSteps?.[0]?.text.includes(snapshot))).toEqual([true, true]);
+    expect(down.map(({ nextSteps }) => nextSteps?.[0]?.command)).toEqual(
+      Array(2).fill(ON_SERVER.saveSnapshot(snapshot)),
+    );
     const cli = await createCliBeside(shop.sim, { answer: 'no' });
     await cli.run('restore', 'demo', 'shop_db', '--to', shop.first.find((id) => id !== shop.source) ?? '');
     expect(said(cli).replace(/\s+/g, ' ')).toContain(`The snapshot ${snapshot}`);
@@ -154,7 +157,10 @@ describe('a source that fails after the final copy', () => {
     await shop.sim.acts.cutOff(shop.sim.cluster, shop.source);
     shop.ask('abort');
     await shop.untilPhase('over');
-    expect([shop.move()?.keptSnapshot, shop.snapshots()]).toEqual([snapshot, expect.arrayContaining([snapshot])]);
+    expect([shop.status().move?.keptSnapshot, shop.snapshots()]).toEqual([
+      snapshot,
+      expect.arrayContaining([snapshot]),
+    ]);
   });
 
   it('names the snapshot of a finished move whose destination is lost before its first backup', async () => {
@@ -170,7 +176,9 @@ describe('a source that fails after the final copy', () => {
     await shop.wait(4 * MINUTE);
     expect(shop.snapshots()).toContain(snapshot);
     const down = problemsOf(shop.status()).filter(({ reason }) => ['ServiceDown', 'StackDegraded'].includes(reason));
-    expect(down.map(({ nextSteps }) => nextSteps?.[0]?.text.includes(snapshot))).toEqual([true, true]);
+    expect(down.map(({ nextSteps }) => nextSteps?.[0]?.command)).toEqual(
+      Array(2).fill(ON_SERVER.saveSnapshot(snapshot)),
+    );
     const cli = await createCliBeside(shop.sim, { answer: 'no' });
     await cli.run('restore', 'demo', '--lost-node', destination);
     expect(said(cli).replace(/\s+/g, ' ')).toContain(`The snapshot ${snapshot}`);
@@ -202,7 +210,7 @@ describe('a source that fails after the final copy', () => {
     },
   );
 
-  it('is not assumed: with a healthy source, a cancellation removes the snapshot and the new node', async () => {
+  it('is not assumed: with a healthy source, a cancellation removes the new node, and all snapshots but the final one', async () => {
     const shop = await aRollout();
     shop.start();
     await shop.untilPhase('last-bring');
@@ -210,7 +218,55 @@ describe('a source that fails after the final copy', () => {
     shop.override('last-bring', null);
     await shop.untilHeld();
     expect([shop.pin(), shop.machines()]).toEqual([shop.source, shop.first]);
-    expect(shop.snapshots()).not.toContain(snapshot);
+    expect(shop.snapshotsOfMoves()).toEqual([snapshot]);
+  });
+});
+
+describe('the final snapshot of a move', () => {
+  const DAY = 24 * 60 * MINUTE;
+
+  it('outlasts a later move that fails, and the pruning after a restore, until a backup is a week later', async () => {
+    const shop = await aRollout();
+    const { acts, cluster, clock } = shop.sim;
+    shop.start();
+    await shop.untilPhase('last-bring');
+    const snapshot = shop.move()?.copied?.id;
+    const repair = shop.override('last-bring', null);
+    await acts.removeMachine(cluster, shop.source);
+    await shop.wait(MINUTE);
+    shop.ask('abort');
+    await shop.untilPhase('over');
+    repair();
+    const to = () => shop.status().nodes.find(({ role, state }) => role === 'worker' && state === 'ready')?.name ?? '';
+    await shop.until(to);
+    shop.ask('move', { service: 'shop_db', to: to(), limitMs: 5 * MINUTE });
+    await shop.untilPhase('tidy');
+    await shop.untilPhase('over');
+    expect(shop.snapshotsOfMoves()).toEqual([snapshot]);
+
+    const [backup] = snapshotsIn(shop.world() as World);
+    shop.ask('restore', { service: 'shop_db', to: to(), ...(backup && { snapshot: backup }) });
+    await shop.wait(3 * MINUTE);
+    await clock.step(6 * DAY);
+    await shop.wait(3 * MINUTE);
+    expect([shop.status().backups?.[0]?.state, shop.snapshotsOfMoves()]).toEqual(['Good', [snapshot]]);
+    await clock.step(DAY);
+    await shop.wait(3 * MINUTE);
+    expect(shop.snapshotsOfMoves()).toEqual([]);
+  });
+
+  it('of a service without backups is removed by a move a week later', async () => {
+    const unsaved = postgres('rows', labelled({ ...HOME, 'skep.backup': 'none' }));
+    const shop = await aRollout({ db: unsaved, web: app('uploads', labelled(FILES)) }, {}, 2);
+    async function moveAfter(ms: number): Promise<string | undefined> {
+      await shop.sim.clock.step(ms);
+      const to = shop.first.find((id) => id.includes('web') && id !== shop.pin()) ?? '';
+      shop.ask('move', { service: 'shop_db', to, limitMs: 5 * MINUTE });
+      await shop.until(() => shop.pin() === to && shop.move()?.phase === 'over');
+      return shop.move()?.copied?.id;
+    }
+    const snapshots = [await moveAfter(0), await moveAfter(4 * DAY), await moveAfter(4 * DAY)];
+    expect(shop.snapshotsOfMoves()).toEqual(snapshots.slice(1));
   });
 });
 
