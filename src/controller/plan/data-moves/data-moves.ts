@@ -11,6 +11,7 @@ import { verificationsIn } from '../data/verification.ts';
 import { hasGuardedData, hasProtectedData } from '../drains/local-data.ts';
 import { failedSourceHold } from '../moves/failed-source.ts';
 import { isMoveInProgress, runningJob } from '../moves/moves.ts';
+import { stalledMoveHold } from '../moves/unattended.ts';
 import { isAvailable, isLeaving, type Node } from '../nodes.ts';
 import { type DataTurn, type DataTurnInput, hasDataSurge } from '../rollout/data-turn.ts';
 import { isDemoted } from '../rollout/in-progress.ts';
@@ -53,8 +54,8 @@ interface Decision extends Partial<PartialPlan>, Pick<DataMovesPlan, 'surgePool'
 export function planDataMoves(situation: LiveSituation, input: DataTurnInput): DataMovesPlan {
   const plan = planTurn(situation, input);
   const move = situation.record.backups?.move;
-  // Also for a move that an operator has started.
-  const hold = move && failedSourceHold(move, situation);
+  // A failed source also holds a move that an operator has started.
+  const hold = move && (failedSourceHold(move, situation) ?? stalledMoveHold(move, situation));
   return hold ? { ...plan, holds: [hold, ...(plan.holds ?? [])] } : plan;
 }
 

@@ -1,5 +1,8 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
-import type { Move } from '../../../model/data/move.ts';
+import { type Move, servicesInMove } from '../../../model/data/move.ts';
+import { clearedBy } from '../../../model/diagnosis.ts';
+import type { Hold } from '../../../model/hold.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import { describeProblem } from '../../../model/problem.ts';
 import type { LiveSituation } from '../situation.ts';
 
@@ -12,6 +15,8 @@ import type { LiveSituation } from '../situation.ts';
 const MAX_UNOBSERVED_MS = 10 * 60_000;
 /** The same limit as for a backup. */
 const MAX_PHASE_MS = 86_400_000;
+/** Longer than a usual `stop_grace_period`. */
+const MAX_RETURN_MS = 10 * 60_000;
 
 /** The move with the result of this reconciliation's attempt to observe its work. The same object if nothing changes. */
 export function withObservation(move: Move, { record, data, now }: LiveSituation): Move {
@@ -29,7 +34,8 @@ export function reasonToStopWaiting(move: Move, isAborted: boolean, situation: L
   const { record, data, now } = situation;
   const { rollout, unobservedSince, since } = move;
   const work = record.backups?.work;
-  if (!rollout || !work) return null;
+  if (!rollout) return null;
+  if (!work) return now - since >= MAX_PHASE_MS ? `its phase ${move.phase} did not end within a day` : null;
   if (data && !data.helper.ok && unobservedSince !== undefined) {
     const cause = describeProblem(data.helper.problem);
     if (now - unobservedSince >= MAX_UNOBSERVED_MS)
@@ -41,3 +47,22 @@ export function reasonToStopWaiting(move: Move, isAborted: boolean, situation: L
 
 /** The move of a phase that has timed out. Its cleanup does not wait for an unobservable node either. */
 export const withoutPatience = (move: Move): Move => ({ ...move, unobservedSince: move.unobservedSince ?? move.since });
+
+/**
+ * The hold for a rollout's move that no cancellation can end, because it has yet to start its services again. Otherwise
+ * null. Every other phase has been canceled or has timed out by then.
+ */
+export function stalledMoveHold(move: Move, { now }: LiveSituation): Hold | null {
+  const { rollout, phase, since, service, from, to, why } = move;
+  const limitMs = phase === 'return' ? MAX_RETURN_MS : MAX_PHASE_MS + MAX_RETURN_MS;
+  if (!rollout || phase === 'over' || now - since < limitMs) return null;
+  const node = why === undefined ? to : from;
+  return {
+    reason: 'ReplacementHeld',
+    what: `end the move of ${service}`,
+    why: `skep has tried to start ${servicesInMove(move).join(', ')} on ${node} since ${formatUtcTime(since)}, and no backup runs meanwhile${why === undefined ? '' : `. The move was canceled: ${why}`}`,
+    ...clearedBy(
+      `make sure that the managers accept updates of services, and that the previous containers on ${from} have exited`,
+    ),
+  };
+}

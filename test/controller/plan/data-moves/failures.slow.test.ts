@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ok } from '../../../../src/base/result.ts';
+import { fail, ok } from '../../../../src/base/result.ts';
 import { ON_SERVER, SKEP } from '../../../../src/model/commands.ts';
 import { replacedIdOf } from '../../../../src/model/data/replaced-data.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
@@ -396,6 +396,32 @@ describe("a rollout's move whose copy hangs", () => {
     expect(await shop.untilHeld()).toMatchObject([{ why: expect.stringContaining('within a day') }]);
     await shop.until(() => shop.status().backups?.[0]?.state === 'Good');
   });
+});
+
+describe("a rollout's move whose service cannot be updated", () => {
+  it.each(['stop', 'start'] as const)(
+    'is canceled after a day in the phase %s, and held until it runs',
+    async (phase) => {
+      const shop = await aRollout();
+      const { swarm } = shop.sim.provider;
+      const { place } = swarm;
+      swarm.place = async (...args) =>
+        place && ![phase, 'return'].includes(shop.move()?.phase ?? '')
+          ? place(...args)
+          : fail({ kind: 'throttled', retryAfterMs: 1_000, what: 'the manager is busy' });
+      shop.commit('second', { maxDowntime: '48h' });
+      await shop.untilPhase(phase);
+      await shop.sim.clock.step(24 * 60 * MINUTE);
+      await shop.wait(MINUTE);
+      expect(shop.move()).toMatchObject({ phase: 'return', why: expect.stringContaining('within a day') });
+      await shop.wait(25 * MINUTE);
+      expect(shop.status().holds).toMatchObject([{ reason: 'ReplacementHeld', what: 'end the move of shop_db' }]);
+      expect(shop.seen.alerts).toContain('ReplacementHeld');
+      Object.assign(swarm, { place });
+      await shop.untilPhase('over');
+      expect([shop.pin(), shop.tasksOf('shop_db').length]).toEqual([shop.source, 1]);
+    },
+  );
 });
 
 describe('a service that never starts on the destination', () => {
