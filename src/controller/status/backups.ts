@@ -12,7 +12,12 @@ import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
 import { isAwaitingRestore } from '../../model/policy/pinned-node.ts';
 import { isDestroyed, sinceDestroyed } from '../../model/problems/lost-data-node.ts';
-import { keptSnapshotAdvice, recoverySteps, returnPrerequisite } from '../../model/problems/recovery-steps.ts';
+import {
+  keptSnapshotAdvice,
+  lastBackupOfData,
+  recoverySteps,
+  returnPrerequisite,
+} from '../../model/problems/recovery-steps.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus, Notice } from '../../model/status/status.ts';
@@ -141,7 +146,8 @@ export const backupNotices = (
     ...others.flatMap((service) => {
       const node = pinOf(service);
       const isLost = node !== null && !isUp(node, view) && !isAwaitingRestore(service) && service.replicas !== 0;
-      return isLost ? dataNodeNotice(cluster, service.name, node, undefined, view, machines) : [];
+      const backup = lastBackupOfData(service, view.services, machines.record.backups);
+      return isLost ? dataNodeNotice(cluster, service.name, node, backup?.at, view, machines) : [];
     }),
   ];
 };
@@ -221,10 +227,7 @@ function stateNotice(cluster: string, { service, state, because }: Backups[numbe
         'BackupOld',
         `the backup of ${service} is overdue`,
         move && isMoveInProgress(move)
-          ? commandStep(
-              'wait for the move, or cancel it: ',
-              move.rollout ? SKEP.abort(cluster) : SKEP.move(cluster, move.service, move.from),
-            )
+          ? waitForMoveAdvice(cluster, move)
           : commandStep('fix the cause, then run ', backupCommand),
       );
     case 'Unproved':
@@ -246,6 +249,15 @@ function stateNotice(cluster: string, { service, state, because }: Backups[numbe
       return [];
   }
 }
+
+/** Once a move has stopped its service, a cancellation may leave that down: the source may have failed. */
+const waitForMoveAdvice = (cluster: string, { stoppedAt, rollout, service, from }: Move): Advice =>
+  stoppedAt === undefined
+    ? commandStep(
+        'wait for the move, or cancel it: ',
+        rollout ? SKEP.abort(cluster) : SKEP.move(cluster, service, from),
+      )
+    : `wait for the move of ${service} to end`;
 
 /** An unreachable node may still be taking writes, so only an operator may decide to restore elsewhere. */
 function lostNodeNotice(cluster: string, backup: Backups[number], swarm: SwarmView, machines?: Machines): Notice[] {

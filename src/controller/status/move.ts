@@ -32,7 +32,7 @@ export function moveOf({ record, observed }: StatusInput): Pick<ClusterStatus, '
       from,
       to,
       askedAt: isoTime(asked),
-      ...stateOf(move),
+      ...stateOf(move, observed),
       ...downtime,
       ...wayBack,
       ...(keptSnapshot && { keptSnapshot }),
@@ -53,7 +53,7 @@ function mayNeedToReturn(move: Move, record: ClusterRecord, { swarm }: Observed)
 
 type State = Pick<NonNullable<ClusterStatus['move']>, 'state' | 'because'>;
 
-function stateOf(move: Move): State {
+function stateOf(move: Move, observed: Observed): State {
   const { phase, why = '', trouble, rounds, from, to, replicas, stoppedAt, awayMs } = move;
   const retrySuffix = trouble === undefined ? '' : `; retrying after an error: ${trouble}`;
   const isRunning = stoppedAt === undefined || awayMs !== undefined || replicas === 0;
@@ -76,23 +76,37 @@ function stateOf(move: Move): State {
         ? { state: 'NotMoved', because: why }
         : { state: 'Away', because: `restarting on ${from}: ${why}` };
     case 'aside':
-      return isRunning ? { state: 'Moved', because: outcomeOf(move) } : { state: 'Away', because: `starting on ${to}` };
+      return isRunning
+        ? { state: 'Moved', because: outcomeOf(move, observed) }
+        : { state: 'Away', because: `starting on ${to}` };
     case 'over':
       if (why !== '')
         return {
           state: 'NotMoved',
           because: isRunning ? why : `${why}; ${describeMissingTasks(replicas)} on ${from} yet`,
         };
-      return { state: 'Moved', because: outcomeOf(move) };
+      return { state: 'Moved', because: outcomeOf(move, observed) };
   }
 }
 
 const describeMissingTasks = (replicas: number): string =>
   replicas > 1 ? 'not all tasks are running' : 'no task is running';
 
-function outcomeOf({ phase, from, to, replicas, awayMs, trouble }: Move): string {
+/** What has happened to the service of a finished move since. Null while it is on a working destination, or if that is unknown. */
+function describeDeparture({ phase, service, to }: Move, { swarm }: Observed): string | null {
+  const view = swarm.ok && swarm.value;
+  if (!view || phase !== 'over') return null;
+  if (!view.services.some((one) => one.name === service && pinnedNodeFromConstraints(one) === to))
+    return `the service is no longer pinned to ${to}`;
+  const isUp = view.members.some(({ hostname, state }) => hostname === to && state !== 'down');
+  return isUp ? null : `${to} is down or has left the swarm`;
+}
+
+function outcomeOf(move: Move, observed: Observed): string {
+  const { phase, from, to, replicas, awayMs, trouble } = move;
   const notRunning = replicas === 0 ? 'the service remains scaled to 0' : `${describeMissingTasks(replicas)} there yet`;
-  const outcome = awayMs === undefined ? `the data is on ${to}, and ${notRunning}` : `running on ${to}`;
+  const onDestination = awayMs === undefined ? `the data is on ${to}, and ${notRunning}` : `running on ${to}`;
+  const outcome = describeDeparture(move, observed) ?? onDestination;
   return trouble === undefined || phase !== 'over'
     ? outcome
     : `${outcome}; skep could not set the outdated data on ${from} aside: ${trouble}`;

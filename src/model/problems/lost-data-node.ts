@@ -22,7 +22,10 @@ export function withLostDataNode(problem: ClusterProblem, status: DataNodeInputs
     status.volumes?.find(({ state, users }) => state === 'Unreachable' && users.includes(user));
   const volume = lostVolumeOf(name);
   if (!volume) return problem;
-  const notice = status.notices?.find(({ kind, subject }) => kind === 'DataNodeLost' && subject?.name === name);
+  // The backup of another user of the volume has this service's data too.
+  const notice = [name, ...volume.users]
+    .map((user) => status.notices?.find(({ kind, subject }) => kind === 'DataNodeLost' && subject?.name === user))
+    .find(Boolean);
   // Without a backup there is no notice. A stack has steps that lose data while Degraded only for a lost node.
   const ofStack = status.stacks?.find((stack) => stack.name === service.stack && stack.state === 'Degraded')?.nextSteps;
   // Those steps are for one of its services, and another may have no backup, or be on another node.

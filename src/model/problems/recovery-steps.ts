@@ -1,10 +1,11 @@
 import { ON_SERVER, SKEP } from '../commands.ts';
-import { type BackupsRecord, lastGoodOf } from '../data/backups.ts';
+import { type BackupsRecord, lastGoodOf, type RecordedSnapshot } from '../data/backups.ts';
 import { servicesInMove } from '../data/move.ts';
 import type { MoveSource } from '../data/move-source.ts';
 import { type Advice, commandStep, losingData, type NextStep } from '../diagnosis.ts';
 import { formatUtcTime } from '../iso-time.ts';
 import type { ClusterRecord } from '../record.ts';
+import type { ServiceView } from '../swarm/swarm-view.ts';
 
 /** The choice between the copies of a service's data: its last backup, and the files on the source of a move. */
 
@@ -12,6 +13,16 @@ import type { ClusterRecord } from '../record.ts';
 export interface LastBackup {
   readonly node: string;
   readonly at: number;
+}
+
+/** The last good backup of the service, or else of one that shares a volume with it. A restore starts them together. */
+export function lastBackupOfData(
+  { name, localData }: ServiceView,
+  services: readonly ServiceView[],
+  backups: BackupsRecord | undefined,
+): RecordedSnapshot | undefined {
+  const sharers = services.filter((other) => other.localData.some((source) => localData.includes(source)));
+  return [{ name }, ...sharers].map((user) => backups?.services[user.name]?.good).find(Boolean);
 }
 
 /**

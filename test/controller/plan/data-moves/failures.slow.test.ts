@@ -10,8 +10,9 @@ import { snapshotsIn } from '../../../../src/providers/simulated/data-work.ts';
 import { installLeader } from '../../../../src/providers/simulated/raft.ts';
 import type { World } from '../../../../src/providers/simulated/world.ts';
 import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
+import { runAdvice } from '../../../support/run-advice.ts';
 import { app, HOME, labelled, postgres } from '../data/data-cluster.ts';
-import { aShop, DATABASE, FILES } from './shop.ts';
+import { aShop, DATABASE, FILES, SHOP } from './shop.ts';
 
 /** Nodes and work that fail during a rollout with `moveData`, in a simulated cluster that has one worker by default. */
 
@@ -122,6 +123,20 @@ describe('a source that fails after the final copy', () => {
     repair();
     await shop.untilPhase('over');
     expect([shop.move()?.copied?.id, shop.pin()]).toEqual([snapshot, shop.destination()]);
+  });
+
+  it('is not followed by the advice to cancel the move when a backup is overdue', async () => {
+    const shop = await aRollout({ db: postgres('rows', labelled({ 'skep.backup.every': '5m' })) });
+    shop.start();
+    await shop.untilPhase('last-bring');
+    shop.override('last-bring', null);
+    await shop.sim.acts.removeMachine(shop.sim.cluster, shop.source);
+    await shop.wait(MINUTE);
+    await shop.sim.clock.step(60 * MINUTE);
+    await shop.wait(MINUTE);
+    expect(shop.status().notices?.find(({ kind }) => kind === 'BackupOld')?.nextSteps).toEqual([
+      { text: 'wait for the move of shop_db to end' },
+    ]);
   });
 
   it.each(['abort', 'move', 'lost destination'] as const)('keeps and names the snapshot after: %s', async (cause) => {
@@ -270,6 +285,27 @@ describe('the final snapshot of a move', () => {
   });
 });
 
+describe('a destination that is destroyed after its source was removed', () => {
+  it('is not reported to run the service, and every user of its volume is advised to restore the backup', async () => {
+    const shop = await aRollout({ cron: SHOP.cron, web: SHOP.web });
+    shop.start();
+    await shop.untilPhase('over');
+    await shop.untilReady();
+    const destination = shop.destination();
+    await shop.sim.acts.removeMachine(shop.sim.cluster, destination);
+    await shop.wait(5 * MINUTE);
+    expect.soft(shop.status().move?.because).toBe(`${destination} is down or has left the swarm`);
+    const restore = SKEP.restoreLostNode('demo', destination);
+    const down = problemsOf(shop.status()).filter(({ reason }) => ['ServiceDown', 'StackDegraded'].includes(reason));
+    expect(down.map(({ nextSteps }) => nextSteps?.map(({ command }) => command))).toEqual(Array(3).fill([restore]));
+
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    await runAdvice(down[0]?.nextSteps ?? [], restore, (line) => cli.run(...line.split(' ').slice(1)));
+    await shop.until(() => shop.tasksOf('shop_cron').length === 1);
+    expect(shop.status().move?.because).toBe(`the service is no longer pinned to ${destination}`);
+  });
+});
+
 describe('the services of a source', () => {
   const UNPINNED = { ...DATABASE, web: app('uploads', labelled({ 'skep.backup': 'files' })) };
 
@@ -399,29 +435,29 @@ describe("a rollout's move whose copy hangs", () => {
 });
 
 describe("a rollout's move whose service cannot be updated", () => {
-  it.each(['stop', 'start'] as const)(
-    'is canceled after a day in the phase %s, and held until it runs',
-    async (phase) => {
-      const shop = await aRollout();
-      const { swarm } = shop.sim.provider;
-      const { place } = swarm;
-      swarm.place = async (...args) =>
-        place && ![phase, 'return'].includes(shop.move()?.phase ?? '')
-          ? place(...args)
-          : fail({ kind: 'throttled', retryAfterMs: 1_000, what: 'the manager is busy' });
-      shop.commit('second', { maxDowntime: '48h' });
-      await shop.untilPhase(phase);
-      await shop.sim.clock.step(24 * 60 * MINUTE);
-      await shop.wait(MINUTE);
-      expect(shop.move()).toMatchObject({ phase: 'return', why: expect.stringContaining('within a day') });
-      await shop.wait(25 * MINUTE);
-      expect(shop.status().holds).toMatchObject([{ reason: 'ReplacementHeld', what: 'end the move of shop_db' }]);
-      expect(shop.seen.alerts).toContain('ReplacementHeld');
-      Object.assign(swarm, { place });
-      await shop.untilPhase('over');
-      expect([shop.pin(), shop.tasksOf('shop_db').length]).toEqual([shop.source, 1]);
-    },
-  );
+  it.each([
+    ['stop', 'replace'],
+    ['start', 'end the move of shop_db'],
+  ] as const)('is canceled after a day in the phase %s, with a hold and an alert', async (phase, what) => {
+    const shop = await aRollout();
+    const { swarm } = shop.sim.provider;
+    const { place } = swarm;
+    swarm.place = async (...args) =>
+      place && ![phase, 'return'].includes(shop.move()?.phase ?? '')
+        ? place(...args)
+        : fail({ kind: 'throttled', retryAfterMs: 1_000, what: 'the manager is busy' });
+    shop.commit('second', { maxDowntime: '48h' });
+    await shop.untilPhase(phase);
+    await shop.sim.clock.step(24 * 60 * MINUTE);
+    await shop.wait(MINUTE);
+    expect(shop.move()?.why).toContain('within a day');
+    await shop.wait(25 * MINUTE);
+    expect(shop.status().holds).toMatchObject([{ reason: 'ReplacementHeld', what: expect.stringContaining(what) }]);
+    expect(shop.seen.alerts).toContain('ReplacementHeld');
+    Object.assign(swarm, { place });
+    await shop.untilPhase('over');
+    expect([shop.pin(), shop.tasksOf('shop_db').length]).toEqual([shop.source, 1]);
+  });
 });
 
 describe('a service that never starts on the destination', () => {

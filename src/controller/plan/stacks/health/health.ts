@@ -6,7 +6,12 @@ import { keptDiskAdvice } from '../../../../model/instance.ts';
 import { pinOf } from '../../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
 import { isDestroyed, sinceDestroyed, startEmptyStep } from '../../../../model/problems/lost-data-node.ts';
-import { keptSnapshotAdvice, recoverySteps, returnPrerequisite } from '../../../../model/problems/recovery-steps.ts';
+import {
+  keptSnapshotAdvice,
+  lastBackupOfData,
+  recoverySteps,
+  returnPrerequisite,
+} from '../../../../model/problems/recovery-steps.ts';
 import { PULL_DENIED, REGISTRY_UNREACHABLE, TAG_MISSING } from '../../../../model/service/image-errors.ts';
 import { restingReplicasOf } from '../../../../model/service/recycling.ts';
 import { SHIPPED_IMAGE_HOST } from '../../../../model/shipped-images.ts';
@@ -140,9 +145,10 @@ export function firstJobProblem(jobs: readonly ServiceView[], stack: HealthConte
  * Null if that node accepts tasks or the service is not pinned.
  */
 function describePinnedWait(
-  { name, labels }: ServiceView,
+  service: ServiceView,
   { swarm: { members, services }, record, infrastructure, copies }: LiveSituation,
 ): Diagnosis | null {
+  const { name, labels } = service;
   const pinnedNode = pinnedNodeFromLabels(labels);
   const namesakes = members.filter(({ hostname }) => hostname === pinnedNode);
   if (pinnedNode === null || namesakes.some(acceptsTasks)) return null;
@@ -164,7 +170,8 @@ function describePinnedWait(
     name,
     copies.map((copy) => moveSourceOf(copy, record, services)),
   );
-  const backup = entry?.good && { node: pinnedNode, at: entry.good.at };
+  const good = lastBackupOfData(service, services, record.backups);
+  const backup = good && { node: pinnedNode, at: good.at };
   const recovery = recoverySteps(ifLost, record.cluster, name, backup, source);
   const finalCopy = keptSnapshotAdvice(name, record.backups, source);
   if (recovery.length > 0)
