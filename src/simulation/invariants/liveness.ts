@@ -1,3 +1,4 @@
+import { SKEP } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
 import { canonicalJson } from '../../model/hash.ts';
 import { HOLDS, type HoldReason, holdKind } from '../../model/hold.ts';
@@ -67,7 +68,7 @@ function findNeedlessDataHold(
 }
 
 /** Finds the empty node that a rollout launched for a source's data, in a swarm whose nodes are all ready and active. */
-function findUnneededSurge(name: ClusterName, { worlds }: EndState): string | undefined {
+function findUnneededSurge(name: ClusterName, { worlds, statuses }: EndState): string | undefined {
   const { record, machines = [], swarms = [] } = worlds.find(({ cluster }) => cluster === name) ?? {};
   const source = machines.find(({ id }) => id === record?.rollout?.surgeFor);
   const members = swarms.flatMap((swarm) => swarm.members);
@@ -80,6 +81,13 @@ function findUnneededSurge(name: ClusterName, { worlds }: EndState): string | un
   const hasData = newest?.things?.some(
     ({ kind, hasUntil, wroteAt }) => wroteAt !== undefined || (kind !== 'free' && hasUntil !== 0),
   );
+  // Data that has arrived and moved on leaves such a copy too. S41 keeps that node, and a hold must offer its files.
+  const steps = statuses.get(name)?.status.holds.flatMap(({ nextSteps = [] }) => nextSteps) ?? [];
+  const isSource = newest?.things?.some(
+    ({ replaced }) =>
+      replaced && steps.some(({ command }) => command === SKEP.returnToSource(name, replaced.service, newest.id)),
+  );
+  if (isSource) return undefined;
   return pool && inPool.length > pool.count && newest?.hash === pool.machineHash && !hasData ? newest.id : undefined;
 }
 
