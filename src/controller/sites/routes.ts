@@ -339,6 +339,9 @@ function runsCurrentFiles({ stack, service }: Route, { stacks, swarm, withdrawn 
   const { desired, inProgress } = stacks.find(({ name }) => name === stack) ?? {};
   const live = swarm.services.find(({ name }) => name === service);
   if (!desired?.ok || inProgress || !live || live.updating || live.deployment?.runsOnlyOldTasks) return false;
+  // Docker reports no update for a service that was just created.
+  const hasTask = swarm.tasks.some(({ serviceId, state }) => serviceId === live.id && state === 'running');
+  if (!hasTask && live.replicas !== 0) return false;
   if (withdrawn.some((one) => one.service === service && one.hash === live.labels[LABEL.deployed])) return true;
   return desired.value.services.some(({ name, hash }) => name === service && hash === live.labels[LABEL.deployed]);
 }

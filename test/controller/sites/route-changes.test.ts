@@ -10,7 +10,7 @@ import type { ObservedStack } from '../../../src/model/stack.ts';
 import type { ServiceView } from '../../../src/model/swarm/swarm-view.ts';
 import { evaluateWait } from '../../../src/operations/wait/evaluate-wait.ts';
 import { aStatus } from '../../cli/support/status-builder.ts';
-import { aDesired, aRef, aService, aSwarm as aSwarmView } from '../../support/planner/builders.ts';
+import { aDesired, aRef, aService, aSwarm as aSwarmView, aTask } from '../../support/planner/builders.ts';
 import { aSwarm, MINUTE } from './fake-swarm.ts';
 
 const { signal } = new AbortController();
@@ -28,14 +28,18 @@ async function aController(...hosts: string[]) {
   const stacks = [{ name: 'shop', desired, inProgress: null }] as unknown as ObservedStack[];
 
   /** Returns the status from before the pass that it starts. */
-  async function reconcile(declared: readonly object[], web: Partial<ServiceView> = {}) {
+  async function reconcile(
+    declared: readonly object[],
+    web: Partial<ServiceView> = {},
+    tasks = [aTask('shop_web', 'm1')],
+  ) {
     const stack = { name: 'shop', compose: ['shop.yaml'], ...(declared.length > 0 && { routes: declared }) };
     const ref = aRef({ spec: { provider: 'local', https: { acme: deps.acme }, stacks: [stack] } });
     const services = [
       aService('shop_web', { labels: { 'skep.deployed': 'new' }, ...web }),
       ...(swarm.proxy() ? [aService('skep-edge', { labels: { 'skep.kind': 'proxy' } })] : []),
     ];
-    const view = { ...aSwarmView({ services }), members: swarm.members as never };
+    const view = { ...aSwarmView({ services, tasks }), members: swarm.members as never };
     statuses = routes.observe(ref, statuses, view);
     const request = { ref, swarm: view, stacks, intents: [], sink: deps.sink, provider: {} as never };
     routes.sync(
@@ -85,6 +89,21 @@ describe('a proxy that waits for its ports', () => {
     const failureWith = (...others: ServiceView[]) => proxyFailureOf(aSwarmView({ services: [proxy, ...others] }));
     expect(failureWith()).toBeUndefined();
     expect(failureWith(aService('own', { ports: ['443/tcp'] }))).toContain('port is in use');
+  });
+});
+
+describe('a new path', () => {
+  it.each([
+    [1, []],
+    [0, ['proxy reloads: a.test/api was added']],
+  ])('to a service with %s replicas and no running task causes the reloads %j', async (replicas, expected) => {
+    const { reconcile, reloads } = await aController('a.test');
+    const routes = [to('a.test'), { ...to('a.test', 3000), path: '/api' }];
+    for (const _ of [1, 2, 3, 4, 5])
+      await reconcile(routes, { replicas }, [aTask('shop_web', 'm1', { state: 'starting' })]);
+    expect(reloads()).toEqual(expected);
+    await reconcile(routes);
+    expect(reloads()).toHaveLength(1);
   });
 });
 
