@@ -192,8 +192,11 @@ export function servedRoutesOf(
   routes: readonly PlannedRoute[],
   isReachable = (_: CaddyRoute) => true,
 ): readonly ServedRoute[] {
-  const current = readCaddyConfig(currentConfigOf(state)?.data).routes;
-  const servingOf = (route: Route) => routeServing(routeUrlOf(route), [...current.values()]);
+  // No request stays with a route that is being removed, or with a redirect to one.
+  const remaining = [...readCaddyConfig(currentConfigOf(state)?.data).routes.values()].filter((one) =>
+    routes.some((route) => routeNameOf(route) === (one.redirectTo ?? routeNameOf(one))),
+  );
+  const servingOf = (route: Route) => routeServing(routeUrlOf(route), remaining);
   function awaitsNetwork(route: Route): boolean {
     const serving = servingOf(route);
     return serving !== undefined && !isReachable(declaredRouteOf(route)) && (!serving.upstream || isReachable(serving));
@@ -205,9 +208,14 @@ export function servedRoutesOf(
     if (!certificate || (serving && serving.path !== route.path)) return [];
     return [{ ...(serving ?? declaredRouteOf(route)), secret: certificate, fingerprint: certificate.fingerprint }];
   }
+  // A partial rollback may remove a path's service, and leave the service that takes over with another release.
+  function isOrphanedPath(route: Route): boolean {
+    const service = route.path && serviceOf(servingOf(route));
+    return service ? networksOf(state, service) === null : false;
+  }
   // The release that changes the service or the port may never run.
   const runsRelease = (route: Route): boolean =>
-    networksOf(state, route.service) !== null && !route.isFrozen && !awaitsNetwork(route);
+    networksOf(state, route.service) !== null && (!route.isFrozen || isOrphanedPath(route)) && !awaitsNetwork(route);
   const proxied = routes.flatMap((route) => (route.redirectTo === undefined ? choose(route, runsRelease(route)) : []));
   const isProxied = (host: string): boolean => proxied.some((one) => routeNameOf(one) === host && one.upstream);
   const redirects = routes.flatMap((route) => {

@@ -156,6 +156,26 @@ describe('a redirect', () => {
   });
 });
 
+it.each([
+  ['www.test', { ...SHOP, host: 'www.test' }],
+  ['shop.test/hook', { ...SHOP, path: '/hook' }],
+])('%s, which replaces the route of its site during a release, is served with one reload', async (name, route) => {
+  const { run, targets, events } = aSite();
+  await run(routesOf(WITH_WWW));
+  events.length = 0;
+  await run(routesOf(route).map((one) => ({ ...one, isFrozen: true })));
+  expect([targets(), events]).toEqual([{ [name]: 'shop_web:80' }, [expect.stringContaining('proxy reloads')]]);
+});
+
+it('a path leaves a service that a partial rollback has removed, although its next one has another release', async () => {
+  const { run, targets, lists } = aSite();
+  lists.services?.push({ ID: 'api', Spec: { Name: 'shop_api', TaskTemplate: { Networks: [{ Target: 'net' }] } } });
+  await run(routesOf(SHOP, { ...API, service: 'api' }));
+  lists.services = lists.services?.filter(({ ID }) => ID !== 'api') ?? [];
+  await run(routesOf(SHOP, { ...SHOP, path: '/api' }).map((route) => ({ ...route, isFrozen: true })));
+  expect(targets()['shop.test/api']).toBe('shop_web:80');
+});
+
 describe('a spec', () => {
   function errorsOf(...stacks: readonly (readonly object[])[]): string {
     const spec = {
