@@ -3,7 +3,7 @@ import { fromIsoTime } from '../../../../model/iso-time.ts';
 import { NO_SERVICE, unservedRoutesOf } from '../../../../model/rollback-risks.ts';
 import { isSameJson } from '../../../../model/same-json.ts';
 import { isDownOnPurpose, withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
-import { savedUpstreamOf } from '../../../../model/sites/restored-routes.ts';
+import { formerRouteOf, savedUpstreamOf } from '../../../../model/sites/restored-routes.ts';
 import { routeNameOf, routeUrlOf, unreadyRouteOf } from '../../../../model/sites/route.ts';
 import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
@@ -55,12 +55,14 @@ export function needsOtherRoutes(
 
 /** The routes that a rollback to the release would point at another service or port, or leave without a service. */
 export function routeChangesOf(release: HealthyRelease, stack: StackSituation): Pick<RollbackTarget, 'routes'> {
-  const routes = (stack.declared.routes ?? []).flatMap(({ host, path, ...declared }) => {
+  const routes = (stack.declared.routes ?? []).flatMap((declared) => {
+    const { host, path } = declared;
+    const former = formerRouteOf(declared, stack.declared, release);
     const current = { service: `${stack.declared.name}_${declared.service}`, port: declared.port };
-    const { service, port } = savedUpstreamOf(release.routes, { host, path, ...declared }) ?? current;
+    const { service, port } = savedUpstreamOf(release.routes, former ?? declared) ?? current;
     const from = `${current.service}:${current.port}`;
     const to = service in release.services ? `${service}:${port}` : NO_SERVICE;
-    return from === to ? [] : { host, ...(path && { path }), service, from, to };
+    return from === to ? [] : { host, ...(path && { path }), service: former ? current.service : service, from, to };
   });
   return routes.length > 0 ? { routes } : {};
 }

@@ -45,6 +45,27 @@ it('a rollback returns the port of one path, and leaves the other routes of its 
   expect(withRestoredRoutes(spec as ClusterSpec, deployments).spec.stacks?.[0]?.routes).toEqual(withApiAt(3000).routes);
 });
 
+it.each([[[]], [['--service', 'api']]])(
+  'a rollback %j that removes the service of a path leads the path to the route that served it before',
+  async (flags) => {
+    const cluster = await aReleaseCluster(routeTo(8080));
+    await cluster.deploy({ web: app('1').web });
+    const routes = [
+      ...routeTo(8080).routes,
+      { host: 'shop.test', path: '/api', stripPath: true, service: 'api', port: 3000 },
+    ];
+    const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', routes }];
+    cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
+    await cluster.deploy(app('2'), 24_000);
+    const { stderr } = await cluster.operate('rollback', 'demo', ...flags);
+    const { spec, deployments } = cluster.sim.worlds.read(cluster.sim.cluster)?.record ?? {};
+    expect([stderr, withRestoredRoutes(spec as ClusterSpec, deployments).spec.stacks?.[0]?.routes?.[1]]).toEqual([
+      expect.stringContaining('route shop.test/api: shop_api:3000 → shop_web:8080'),
+      { host: 'shop.test', path: '/api', service: 'web', port: 8080 },
+    ]);
+  },
+);
+
 it('a rollback gives a new host the port of the host that now redirects to it', async () => {
   const cluster = await aReleaseCluster(routeTo(8080));
   await cluster.deploy(app('1'));
