@@ -1,3 +1,4 @@
+import { createRecentResults } from '../../base/memoize.ts';
 import { CHALLENGE_PATH } from '../../model/cluster-spec/routes-schema.ts';
 import { PROXY_HEALTH_PATH } from '../../model/sites/proxy-health.ts';
 import { type RouteAddress, routeNameOf, routeUrlOf } from '../../model/sites/route.ts';
@@ -241,8 +242,13 @@ function parseRoute({ match: [matcher] = [], handle = [] }: WrittenRoute): reado
   return host && redirectTo ? [{ host, redirectTo }] : [];
 }
 
+/** A pass reads the current, the previous and the boot configuration for each route. */
+const recentConfigs = createRecentResults<ReturnType<typeof parseCaddyConfig>>(3);
+
 /** The settings in a configuration that this or an earlier version of skep wrote. */
-export function readCaddyConfig(text = '{}') {
+export const readCaddyConfig = (text = '{}') => recentConfigs(text, () => parseCaddyConfig(text));
+
+function parseCaddyConfig(text: string) {
   const { servers, shutdown_delay: drain = '0s' } = JSON.parse(text).apps?.http ?? {};
   const written: readonly WrittenRoute[] = servers?.https?.routes ?? [];
   const routes = written.flatMap(parseRoute).map((route) => [routeNameOf(route), route] as const);

@@ -39,6 +39,8 @@ export async function probeUrl(url: URL, signal: AbortSignal): Promise<ProbeResp
 
 /** Creating a context takes a fifth of a check's CPU time. It holds no session, so each check still gets the certificate. */
 let secureContext: SecureContext | undefined;
+/** Node.js 24 would add a post-quantum key exchange, which takes a third of a check's CPU time. A check sends no secret. */
+const KEY_EXCHANGES = 'X25519:P-256:P-384:P-521';
 
 /** Requests the route's URL over a connection to the cluster's own proxy, whose certificate may come from a private authority. */
 export async function probeThrough(
@@ -47,7 +49,7 @@ export async function probeThrough(
   signal: AbortSignal,
 ): Promise<ProbeResponse> {
   // The issuer is not verified, so the context needs no root certificates.
-  secureContext ??= createSecureContext({ ca: [] });
+  secureContext ??= createSecureContext({ ca: [], ecdhCurve: KEY_EXCHANGES });
   const createConnection = () => connect({ socket, servername: host, secureContext, rejectUnauthorized: false });
   try {
     const sent = request({ host, path, headers: { ...HEADERS, host }, signal, createConnection }).end();
