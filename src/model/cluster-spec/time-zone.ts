@@ -9,8 +9,8 @@ export function timeZoneError(text: string): string | null {
   return `${JSON.stringify(shorten(text))} is not a valid time zone (allowed: UTC, or a name such as Europe/Paris${hint})`;
 }
 
-/** Caches valid time zones. A check takes a third of a millisecond, and a fleet repeats the same few zones. */
-const validTimeZones = new Set<string>();
+/** Caches valid time zones. The first check takes about 15 ms, which a spec with the default zone need not pay. */
+const validTimeZones = new Set(['UTC']);
 
 /** Fixed offsets such as +02:00 are refused here, though some versions of Node accept them as time zones. */
 function isTimeZone(text: string): boolean {
