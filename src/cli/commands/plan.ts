@@ -2,6 +2,7 @@ import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { isPending, type Planned, refusalOf } from '../../operations/preview/planned.ts';
 import { printable, printableJson } from '../../report/printable.ts';
+import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
 import { formatValidationErrors, type LocatedSpec } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext, StatusMirror } from '../context.ts';
@@ -43,9 +44,10 @@ export const addPlan: AddCommand = ({ register, context, action }) => {
         throw badInput('--change-sets cannot be used with --observed, which does not query the provider');
       const { readExpectedSpec } = await import('../remote/expected-spec.ts');
       const planned: LocatedSpec[] = [];
+      const downloaded = new Map<LocatedSpec, ControllerFiles>();
       function merge(located: LocatedSpec) {
         planned.push(located);
-        return readExpectedSpec(located, 'push', paths, context);
+        return readExpectedSpec(located, 'push', paths, context, { onRead: (read) => downloaded.set(located, read) });
       }
       const { plans, errors, uncompared } = await collectPlans({ files, observed, changeSets, merge }, paths, context);
       const errorLines = formatValidationErrors(errors);
@@ -53,7 +55,7 @@ export const addPlan: AddCommand = ({ register, context, action }) => {
       await printPlans(plans, errorLines, flags.output, context);
       if (planned.some(({ document }) => document.spec?.spec.controller)) {
         const { reportUnsentEdits } = await import('../remote/unsent-edits.ts');
-        await reportUnsentEdits(planned, 'plan', paths, { ...context, mirror: flags.mirror });
+        await reportUnsentEdits(planned, 'plan', paths, { ...context, mirror: flags.mirror }, downloaded);
       }
       for (const name of uncompared)
         printStderr(

@@ -5,9 +5,17 @@ import { printable } from '../../report/printable.ts';
 import { readController, readStatus } from '../../report/status-files.ts';
 import type { ExpectedSpec } from '../../spec-files/delivery/parts/expected-spec.ts';
 import { sentSpecHashOf } from '../../spec-files/delivery/parts/last-merge.ts';
+import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
+
+interface ReadOptions {
+  /** Defaults to the hash in the status. */
+  readonly reportedHash?: string;
+  /** Gets the controller's files, if they were read. */
+  readonly onRead?: (files: ControllerFiles) => void;
+}
 
 /** See `expectedSpecOf`. Reads the files of an installed controller only if its status, or the last command from here, shows another spec than the local one. */
 export async function readExpectedSpec(
@@ -15,7 +23,7 @@ export async function readExpectedSpec(
   after: 'push' | 'lastRun',
   paths: Paths,
   context: CliContext,
-  reportedHash?: string,
+  { reportedHash, onRead }: ReadOptions = {},
 ): Promise<ExpectedSpec | null> {
   const { name, spec } = located.document;
   if (!name || !spec?.spec.controller || context.env.SKEP_INSTALLED) return null;
@@ -29,6 +37,7 @@ export async function readExpectedSpec(
   ]);
   try {
     const files = await withReleaseStore(located, paths, context, (store) => store.read());
+    onRead?.(files);
     return await expectedSpecOf(located, files, after, paths, context);
   } catch (error) {
     context.signal.throwIfAborted();
@@ -49,7 +58,7 @@ export async function followExpectedSpec(located: LocatedSpec, paths: Paths, con
   return async (reported: string): Promise<string | null> => {
     if (reported === known) return null;
     known = reported;
-    const expected = await readExpectedSpec(located, 'lastRun', paths, context, reported);
+    const expected = await readExpectedSpec(located, 'lastRun', paths, context, { reportedHash: reported });
     return specHashOf(expected?.located.document.spec ?? spec);
   };
 }

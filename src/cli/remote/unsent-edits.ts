@@ -9,6 +9,7 @@ import type { Paths } from '../../model/paths.ts';
 import { isReleased } from '../../model/stack-source.ts';
 import { printable } from '../../report/printable.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
+import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { annotateDifferences } from '../annotate.ts';
 import { printStderr } from '../command.ts';
@@ -20,22 +21,26 @@ const COMPARISON_LIMIT_MS = 10_000;
 /**
  * Prints how these specs and their files differ from those of their installed controllers. It never fails, and changes no exit code.
  * @param command a plan shows the difference from a followed branch itself
+ * @param downloaded the controllers' files that the command has read already
  */
 export async function reportUnsentEdits(
   specs: readonly LocatedSpec[],
   command: 'status' | 'plan',
   paths: Paths,
   context: CliContext,
+  downloaded: ReadonlyMap<LocatedSpec, ControllerFiles> = new Map(),
 ): Promise<void> {
   // There, the specs are the controller's own.
   if (context.env.SKEP_INSTALLED || context.env[INSTANCE_VARIABLE]) return;
-  const lines = (await Promise.all(specs.map((one) => describeUnsentEdits(one, command, paths, context)))).flat();
+  const describe = (one: LocatedSpec) => describeUnsentEdits(one, downloaded.get(one), command, paths, context);
+  const lines = (await Promise.all(specs.map(describe))).flat();
   for (const line of lines) printStderr(context, printable(line));
   annotateDifferences(lines, context);
 }
 
 async function describeUnsentEdits(
   local: LocatedSpec,
+  downloaded: ControllerFiles | undefined,
   command: 'status' | 'plan',
   paths: Paths,
   context: CliContext,
@@ -73,7 +78,10 @@ async function describeUnsentEdits(
     .sleep(COMPARISON_LIMIT_MS, signal)
     .then(() => notCompared(`that took more than ${COMPARISON_LIMIT_MS / 1_000} seconds`));
   try {
-    return await Promise.race([compare(local, shown, describeBranch, paths, { ...context, signal }), timeout]);
+    return await Promise.race([
+      compare(local, downloaded, shown, describeBranch, paths, { ...context, signal }),
+      timeout,
+    ]);
   } catch (error) {
     return context.signal.aborted ? [] : notCompared(describeError(error));
   } finally {
@@ -91,6 +99,7 @@ async function hasCommittedBackupEnv({ file, document }: LocatedSpec, context: C
 
 async function compare(
   local: LocatedSpec,
+  downloaded: ControllerFiles | undefined,
   shown: string,
   describeBranch: (branch: string) => readonly string[],
   paths: Paths,
@@ -101,7 +110,8 @@ async function compare(
     import('../../spec-files/delivery/parts/compare-checkout.ts'),
     import('../../spec-files/delivery/parts/explain-differences.ts'),
   ]);
-  const { located: remote, set, git } = await withReleaseStore(local, paths, context, (store) => store.read());
+  const files = downloaded ?? (await withReleaseStore(local, paths, context, (store) => store.read()));
+  const { located: remote, set, git } = files;
   // The status of several controllers names no branch.
   if (git) return describeBranch(git.branch);
   const cluster = local.document.name ?? '';

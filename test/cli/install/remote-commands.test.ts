@@ -8,6 +8,7 @@ import { routeFiles } from '../../../src/install/managers/routes.ts';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
 import { specHashOf } from '../../../src/model/desired.ts';
 import { layerDigest } from '../../../src/model/installed/file-set.ts';
+import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
 import { aRoute, createInstalledHarness, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
@@ -278,6 +279,21 @@ describe('skep status, for a spec that differs from that of the installed contro
     expect([await run('status'), warnings()?.length]).toEqual([0, 1]);
     expect(await run('push', 'prod'), stderr.text()).toBe(0);
     expect([await run('status'), warnings()?.length]).toEqual([0, 1]);
+  });
+
+  it("is planned and compared with one download of the controller's files", async () => {
+    const { run, managers, dir, stderr, context } = await createInstalledHarness();
+    const provider = { ...createSimulatedController().provider, close: async () => {} };
+    Object.assign(context, { provider: async () => provider });
+    const files = routeFiles(MANAGERS.map((name) => aRoute(name)));
+    const pushed = { files, digest: layerDigest(files), commit: null, by: 'ada', at: 0 };
+    managers.fileSet = { sequence: 1, git: null, pushed };
+    expect(await run('push', 'prod'), stderr.text()).toBe(0);
+    Object.assign(managers, { status: CURRENT, fileSetDownloads: 0 });
+    await put(dir, 'clusters/prod.yaml', EDITED);
+    await run('plan');
+    expect(stderr.text()).toMatch(/^prod: .*controller's alerts.*skep push prod$/m);
+    expect(managers.fileSetDownloads).toBe(1);
   });
 
   it('names the branch that the controller follows', async () => {

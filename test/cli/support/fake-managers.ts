@@ -93,6 +93,8 @@ interface FakeManagers {
   status: StatusFile;
   /** How often the leader has sent the status. */
   statusDownloads: number;
+  /** How often a manager has sent the file set. */
+  fileSetDownloads: number;
   /** If false, the servers send their status files uncompressed. */
   hasGzip: boolean;
   fileSet: FileSet | null;
@@ -130,6 +132,7 @@ export async function createInstalledHarness(more = '') {
       added: new Map(),
       exitCode: 0,
       statusDownloads: 0,
+      fileSetDownloads: 0,
       hasGzip: true,
       backedUp: [],
       calls: [],
@@ -187,7 +190,10 @@ export async function createInstalledHarness(more = '') {
         throw new Error('the server has no entry');
       if (managers.down.includes(machine)) throw new Error('no route to host');
       if (script.endsWith(scriptText('report'))) return report(machine, script);
-      if (script.startsWith('if [ -h')) return JSON.stringify(managers.fileSet);
+      if (script.startsWith('if [ -h')) {
+        managers.fileSetDownloads++;
+        return JSON.stringify(managers.fileSet);
+      }
       if (script.includes('installed publish') && input) return publish(JSON.parse(await text(input)));
       if (script.includes('installed submit') && input) {
         managers.calls.push(`${machine} submit ${JSON.parse(await text(input)).id}`);

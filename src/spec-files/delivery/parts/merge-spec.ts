@@ -141,8 +141,19 @@ async function merge(specs: TwoSpecs, paths: Paths, caller: Caller, decide: Deci
   const earlier = decisions.flatMap(({ part, verdict }) =>
     verdict === 'outdated' && partsOf(local).has(part) ? [[part, versionOf(partsOf(local), part)] as const] : [],
   );
-  const merged = mergeParts(local, remote, kept);
-  return { ...specs, decisions, kept, merged, earlier: Object.fromEntries(earlier), isIncomplete };
+  let merged: LocatedSpec | undefined;
+  return {
+    ...specs,
+    decisions,
+    kept,
+    // Editing the text takes half of a merge's time, and a comparison needs only the decisions.
+    get merged() {
+      merged ??= mergeParts(local, remote, kept);
+      return merged;
+    },
+    earlier: Object.fromEntries(earlier),
+    isIncomplete,
+  };
 }
 
 const needsHistory = ({ isInScope, verdict }: Decision): boolean =>
