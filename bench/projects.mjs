@@ -25,6 +25,8 @@ const ANSWER_TIMEOUT_MS = 180_000;
 const OUTAGE_MS = 500;
 /** By then the watch has ended, and so has every thread that parsed the spec or ordered a certificate, also in skep 0.12. */
 const IDLE_AFTER_MS = 125_000;
+/** The controller reconciles again about five seconds after a release, which the next one must not count. */
+const LAST_RECHECK_MS = 10_000;
 /** What `skep deploy` prints at the start of a phase. */
 const PHASES = { 'Building ': 'build starts', 'Changes:': 'planned', 'Sent ': 'sent' };
 
@@ -155,6 +157,7 @@ async function countRequests() {
     );
   await commit();
   await setDebug(true);
+  await sleep(LAST_RECHECK_MS);
   const [[before], since] = [await reconciliations(), Math.floor(Date.now() / 1_000)];
   await release();
   const [[after], log] = [
