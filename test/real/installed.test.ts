@@ -1,6 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { scriptText } from '../../src/install/managers/server-scripts.ts';
 import { SKEP } from '../../src/model/commands.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import {
@@ -39,6 +41,21 @@ describe("skep on the swarm's own managers", () => {
     const type = typeOnLaptop(site, '--archive', await site.archive(), '--yes-i-know', 'prod');
     advice = (await runAdvice(advice, SKEP.install('prod'), type)).text;
     expect(advice).toContain(`manages prod from ${await leaderAmong(site, MANAGERS)}`);
+  });
+
+  it('sends its status compressed', async () => {
+    const script = scriptText('report', { FILES: 'prod.json', KNOWN_FILE: '', KNOWN_DIGEST: '' });
+    const output = await site.hosts.on(await leaderAmong(site, MANAGERS), 'sh', '-c', script);
+    const [, compressed = ''] = /^prod\.json\.gz=(.*)/m.exec(output) ?? [];
+    expect(JSON.parse(gunzipSync(Buffer.from(compressed, 'base64')).toString()).metadata.name).toBe('prod');
+  });
+
+  it('runs exec and logs over the connections that it opens while it fetches the status', async () => {
+    await typeOnLaptop(site)('skep wait prod --for Deployed --timeout 2m');
+    const script = 'echo logged >/proc/1/fd/1; seq 100000; exit 3';
+    const { code, stdout, text } = await site.skep('exec', 'prod', 'shop_web', '--', 'sh', '-c', script);
+    expect([code, stdout.trimEnd().split('\n').length], text.slice(-500)).toEqual([3, 100_000]);
+    expect(await site.skep('logs', 'prod', 'shop_web')).toMatchObject({ code: 0, stdout: 'logged\n' });
   });
 
   it('deploys a change after the leader is killed', async () => {
