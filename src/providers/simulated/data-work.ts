@@ -60,8 +60,13 @@ const finalCopiesIn = ({ copies = [] }: World): readonly Snapshot[] =>
     isFinal && marks ? { id, service, at, bytes, way: 'files' as const, marks } : [],
   );
 
-/** The snapshots that the end of a move of this service leaves. */
-function afterMove(snapshots: readonly WorldSnapshot[], service: string): WorldSnapshot[] {
+/** The snapshots that remain once this work has finished. */
+export function remainingSnapshots(
+  snapshots: readonly WorldSnapshot[],
+  { service, act }: Pick<DataWork, 'service' | 'act'>,
+): WorldSnapshot[] {
+  if (act.kind === 'forget') return snapshots.filter(({ id }) => !act.backups.includes(id));
+  if (act.kind !== 'aside') return [...snapshots];
   const latest = snapshots.findLast((snapshot) => snapshot.isFinal && snapshot.service === service)?.at ?? 0;
   return snapshots.filter(
     (snapshot) =>
@@ -147,7 +152,7 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
       return { problem: null, ...(made && { made }), ...(act.countRows && COUNTED_ROWS), backups: backups() };
     }
     case 'forget':
-      world.copies = snapshots.filter((snapshot) => !act.backups.includes(snapshot.id));
+      world.copies = remainingSnapshots(snapshots, { service, act });
       return { problem: null, backups: backups() };
     case 'prove': {
       const count = activeBytes === null ? 1 : Math.round(activeBytes / ACTIVE_DATA.bytesPerItem);
@@ -163,7 +168,7 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
       return swap(world, machine, service, act);
     case 'aside':
       setContentsAside(world, machine, act.sources, { service, mark: act.mark });
-      if (world.copies) world.copies = afterMove(snapshots, service);
+      if (world.copies) world.copies = remainingSnapshots(snapshots, { service, act });
       return { problem: null };
     case 'discard':
       unstage(machine, act.mark);

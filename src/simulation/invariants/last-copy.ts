@@ -1,4 +1,5 @@
 import { isMoveMark } from '../../model/data/replaced-data.ts';
+import { remainingSnapshots } from '../../providers/simulated/data-work.ts';
 import { writesIn } from '../../providers/simulated/disk-contents.ts';
 import type { World, WorldSnapshot, Writes } from '../../providers/simulated/world.ts';
 import { changesOf, type Invariant, isBeingRecovered, type Trace, type Violation } from '../trace.ts';
@@ -45,23 +46,19 @@ export const S43: Invariant = (trace) => {
   return [...machines, ...forgottenFinalCopies(trace)];
 };
 
-/** One piece of work runs at a time, so it has removed the snapshots that are gone when the next one begins. */
-function forgottenFinalCopies(trace: Trace): readonly Violation[] {
-  const changes = changesOf(trace);
-  const begun = changesOf(trace, 'begin-data-work');
-  return begun.flatMap(({ after, at, cluster }, index) => {
-    const later =
-      begun.slice(index + 1).find((change) => change.cluster === cluster) ??
-      changes.findLast((change) => change.cluster === cluster && change.after);
-    const remaining = later?.after?.copies?.map(({ id }) => id);
-    if (!after?.copies || !remaining) return [];
-    const rest = { ...after, copies: after.copies.filter(({ id }) => remaining.includes(id)) };
+/** Work counts from its start, also if it is then interrupted. */
+const forgottenFinalCopies = (trace: Trace): readonly Violation[] =>
+  changesOf(trace, 'begin-data-work').flatMap(({ before, after, at, cluster }) => {
+    const started = after?.machines.find(
+      ({ id, helper }) => helper?.id !== before?.machines.find((machine) => machine.id === id)?.helper?.id,
+    )?.helper;
+    if (!after?.copies || !started) return [];
+    const rest = { ...after, copies: remainingSnapshots(after.copies, started) };
     return after.copies
-      .filter(({ id, isFinal }) => isFinal && !remaining.includes(id))
+      .filter((snapshot) => snapshot.isFinal && !rest.copies.includes(snapshot))
       .flatMap((final) => {
         const [lost] = writesOfSnapshot(final).flatMap((writes) => lostWritesOf(writes, survivorsOf(rest, null)) ?? []);
         const why = `${cluster}: the final copy of ${final.service} is removed, and has the last copy of writes to ${lost}`;
-        return lost ? { invariant: 'S43' as const, at, why } : [];
+        return lost ? { invariant: 'S43', at, why } : [];
       });
   });
-}

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
+import type { DataAction } from '../../../src/model/data/data-work.ts';
 import type { Move } from '../../../src/model/data/move.ts';
 import type { Hold } from '../../../src/model/hold.ts';
 import type { World, WorldSnapshot } from '../../../src/providers/simulated/world.ts';
@@ -48,14 +49,16 @@ describe('S43: the last copy of a write', () => {
     const world = aWorld({ managers: 1, workers: { web: 2 } });
     world.copies = [aSnapshot(START, { isFinal: true })];
     onDestination(until)(world);
-    const tidy = anEffect('begin-data-work', world, (after) => {
-      const act = { kind: 'aside', sources: ['data'], mark: '_moved_1' } as const;
-      machineIn(after, 'web-2').helper = { id: 'tidy', service: 'shop', act, begunAt: 0, endsAt: 0, result: null };
-    });
-    const nextWith = (copies: readonly WorldSnapshot[]) =>
-      anEffect('end-data-work', world, (after) => void Object.assign(after, { copies }));
-    expect(INVARIANTS.S43(aTrace([tidy, nextWith([])]))).toHaveLength(violations);
-    expect(INVARIANTS.S43(aTrace([tidy, nextWith(world.copies)]))).toEqual([]);
+    const violationsOf = (act: DataAction) => {
+      const start = anEffect('begin-data-work', world, (after) => {
+        machineIn(after, 'web-2').helper = { id: 'work', service: 'shop', act, begunAt: 0, endsAt: 0, result: null };
+      });
+      return INVARIANTS.S43(aTrace([start])).length;
+    };
+    const tidy = { kind: 'aside', sources: ['data'], mark: '_moved_1' } as const;
+    expect([violationsOf({ kind: 'forget', backups: ['one'] }), violationsOf(tidy)]).toEqual([violations, 0]);
+    world.copies = [...world.copies, aSnapshot(START + 7 * 86_400_000, { id: 'two', isFinal: true, writes: {} })];
+    expect(violationsOf(tidy)).toBe(violations);
   });
 });
 
