@@ -56,7 +56,9 @@ describe('a server with routes that runs skep 0.12', { timeout: 600_000 }, () =>
   async function expectNoRestartIn(change: () => Promise<unknown>): Promise<void> {
     const before = await proxyTask();
     await change();
-    await succeed(['wait', 'prod', '--for', 'Deployed', '--timeout', '3m']);
+    // Each version's command must read the status of each version's controller. Only the newer command has it compressed.
+    for (const program of [undefined, oldProgram()])
+      await succeed(['wait', 'prod', '--for', 'Deployed', '--timeout', '3m'], program);
     await sleep(15_000);
     expect([await proxyTask(), await hasLoader(), await request('a.test')]).toEqual([before, false, 'v1\n']);
   }
