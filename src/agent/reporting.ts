@@ -46,10 +46,10 @@ export function createReporting(
     };
     const text = canonicalJson({ ...baseReport, look: 0 });
     if (last?.look === baseReport.look && last.text === text) return;
-    // If the engine is unreachable, report the last known data.
     const dataResult = engine.ok ? await node.localData(signal) : engine;
     if (dataResult.ok) localData = dataResult.value;
-    const report: Report = { ...baseReport, things: localData };
+    // Beside an engine that responds, the last known data would pass for current.
+    const report: Report = { ...baseReport, things: engine.ok && !dataResult.ok ? null : localData };
     const origin = { arn, now: clock.now(), isNew: last === null || (look !== null && look.look !== last.look) };
     const written = await writeReport(table, cluster, origin, report, signal);
     if (!written.ok) return; // retried on the next poll

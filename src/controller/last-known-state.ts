@@ -35,7 +35,11 @@ function withLastDiskContents(observed: Observed, previousStatus: StatusFile | n
   const { machines, leftDisks } = infrastructure.value;
   const value: InfrastructureView = {
     ...infrastructure.value,
-    machines: machines.map((m) => (m.localData === null ? { ...m, localData: lastContents[m.id] ?? null } : m)),
+    machines: machines.map((m) =>
+      m.localData === null
+        ? { ...m, localData: lastContents[m.id] ?? null, ...(m.engine && { hasStaleListing: true }) }
+        : m,
+    ),
     ...(leftDisks && { leftDisks: leftDisks.map((d) => ({ ...d, localData: lastContents[d.machine] ?? null })) }),
   };
   return { ...observed, infrastructure: { ok: true, value } };

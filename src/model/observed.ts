@@ -127,6 +127,8 @@ export interface Machine {
   readonly instance?: InstanceView;
   /** The disk's contents, as last reported by the engine. Null if never reported. Omitted by older agents. */
   readonly localData?: readonly LocalDataItem[] | null;
+  /** True if the engine responds but its listing has failed, so that `localData` is from the previous status. */
+  readonly hasStaleListing?: true;
   /** Replaces `localData` in the decision to remove the machine. Only the planner sets it, in `withoutRestoredData`. */
   readonly dataForRemoval?: readonly LocalDataItem[];
 }

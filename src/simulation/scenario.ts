@@ -159,8 +159,14 @@ export type ScenarioEvent = { readonly cluster: number } & (
    * - `lose-source`: the source is destroyed after the final copy.
    * - `restore`, `return`: the destination is destroyed `ms` after the move. An operator restores the last backup, or
    *   returns to the files on the source, and then runs `skep retry --rollout`.
+   * - `prune`: the database exits `ms` after the move, and its volume is deleted before it restarts. The operator notices
+   *   that only after several periods of the verification, and continues as for `return`.
    */
-  | { readonly kind: 'during-move'; readonly how: 'exit' | 'lose-source' | 'restore' | 'return'; readonly ms: number }
+  | {
+      readonly kind: 'during-move';
+      readonly how: 'exit' | 'lose-source' | 'restore' | 'return' | 'prune';
+      readonly ms: number;
+    }
   /** `skep restore`: restores a stateful service from its last backup. */
   | { readonly kind: 'restore-service'; readonly roll: number }
   /** `skep restore NAME`: every service that awaits a restore gets its data, or starts without it. */

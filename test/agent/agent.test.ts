@@ -43,7 +43,8 @@ describe('an agent', () => {
   let through: (string | undefined)[];
   let token: string;
   let leavingMs: number;
-  let localData: readonly LocalDataItem[];
+  /** Null: the listing fails. */
+  let localData: readonly LocalDataItem[] | null;
   let stop: AbortController;
   let ended: Promise<void>;
   let sink: Collected;
@@ -56,7 +57,7 @@ describe('an agent', () => {
       const isManager = view.members.some(({ id, manager }) => id === NODE && manager);
       return ok({ ...engine, swarm: 'active', nodeId: NODE, isManager, ...(isManager ? { peers: [NODE] } : {}) });
     },
-    localData: async () => ok(localData),
+    localData: async () => (localData ? ok(localData) : fail({ kind: 'unreachable', what: ME, detail: 'timeout' })),
     observe: async () => ok(view),
     invitation: async () => ok({ swarm: view.id, token, managers: ['10.0.0.1:2377'] }),
     async initSwarm() {
@@ -170,7 +171,7 @@ describe('an agent', () => {
       expect(reports).toBe(3);
     });
 
-    it('its local data with each poll, and the last known data if the engine is unreachable', async () => {
+    it('its local data with each poll, and the last known data only if the engine is unreachable', async () => {
       const pg: LocalDataItem = { kind: 'volume', name: 'pg' };
       start();
       await clock.step(3_000);
@@ -179,6 +180,10 @@ describe('an agent', () => {
       must(await startAgentPoll(table, CLUSTER, 4, signal));
       await clock.step(2_000);
       expect(await report()).toMatchObject({ look: 1, things: [pg] });
+      localData = null;
+      must(await startAgentPoll(table, CLUSTER, 4, signal));
+      await clock.step(2_000);
+      expect(await report()).toMatchObject({ look: 2, engine: { version: '28.5' }, things: null });
       engineAnswers = false;
       await clock.step(2_000);
       expect(await report()).toMatchObject({ engine: null, things: [pg] });

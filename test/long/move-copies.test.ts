@@ -8,6 +8,7 @@ import type { DataResult } from '../../src/model/data/data-work.ts';
 import { TAG } from '../../src/model/data/snapshot.ts';
 import { isoTime } from '../../src/model/iso-time.ts';
 import { saveSnapshotStep } from '../../src/model/problems/recovery-steps.ts';
+import { localDataOf } from '../../src/providers/swarm/list-local-data.ts';
 import { type BackupHarness, PASSWORD, RESTIC_IMAGE, startBackupHarness } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { runAdvice } from '../support/run-advice.ts';
@@ -155,6 +156,28 @@ describe('the copies of a move', () => {
     const undo = { ...swap, mark: '_before_4', undoes: '_before_2' };
     expect(await harness.work('sharer', undo)).toMatchObject({ problem: null });
     expect(await inVolume('db', 'ls -A')).toBe('restored');
+  });
+
+  it('label the volume that they create, unlike a task that creates it again', async () => {
+    const ofFresh = { sources: ['fresh'] };
+    const task = (...command: string[]) => harness.docker('run', '--rm', '-v', 'fresh:/data', RESTIC_IMAGE, ...command);
+    const listed = async () => {
+      const volume = JSON.parse(await harness.docker('volume', 'inspect', 'fresh'));
+      return localDataOf(volume, [])[0];
+    };
+    await task('touch', '/data/row');
+    const copied = await harness.work('fresh', { ...copy('first'), ...ofFresh });
+    await harness.end();
+    await harness.docker('volume', 'rm', 'fresh');
+    for (const round of [{ isAhead: true }, {}] as const)
+      expect(await harness.work('fresh', { ...receive(copied), ...ofFresh, ...round })).toEqual({ problem: null });
+    await harness.end();
+    expect(await task('ls', '/data')).toBe('row');
+    expect(await listed()).toEqual({ kind: 'volume', name: 'fresh', writers: [], isReceived: true });
+
+    await harness.docker('volume', 'rm', 'fresh');
+    expect(await task('ls', '/data')).toBe('');
+    expect(await listed()).toEqual({ kind: 'volume', name: 'fresh', writers: [] });
   });
 
   it('deliver hard-linked files that change between the rounds intact, and still linked', async () => {

@@ -93,6 +93,8 @@ const copySchema = z.object({
   wasRestored: flag,
   /** The source that its users got in its place when it was given up. */
   replacedBy: optional(z.array(z.string())),
+  /** Its node has listed it with the label `skep.received`, so a volume without that label has other data. */
+  wasReceived: flag,
   /** It has no writer, and an operator has confirmed a deployment that starts another service on a new volume. */
   wasAsked: flag,
   /** When skep first saw it without a service, in ms since the epoch. */

@@ -145,6 +145,7 @@ export const LABEL_TABLE: Readonly<
   [LABEL.subnet]: managed('infrastructure'),
   [LABEL.work]: managed('infrastructure'),
   [LABEL.restore]: managed('infrastructure'),
+  [LABEL.received]: managed('infrastructure'),
 
   // src/docker and src/local-aws name these themselves.
   'skep.attached-to': managed('infrastructure'),

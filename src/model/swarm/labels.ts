@@ -64,6 +64,8 @@ export const LABEL = {
   work: 'skep.work',
   /** On the volumes that a restore creates: JSON that says which restore they belong to. */
   restore: 'skep.restore',
+  /** On a volume that a move created on its destination. Docker creates a deleted volume again without it. */
+  received: 'skep.received',
 
   /** `off` on a service: its published ports are not probed. */
   probe: 'skep.probe',

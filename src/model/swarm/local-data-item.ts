@@ -21,6 +21,8 @@ export const localDataItemSchema = z.object({
    * Omitted by older agents.
    */
   overlap: z.exactOptional(z.object({ service: z.string(), endedAt: z.number() })),
+  /** The volume has the label `skep.received`. Omitted by older agents. */
+  isReceived: z.exactOptional(z.literal(true)),
   /** For a container or volume that Docker Compose created. Omitted by older agents. */
   compose: z.exactOptional(
     z.object({

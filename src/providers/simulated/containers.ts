@@ -1,4 +1,5 @@
 import type { MachineId } from '../../model/ids.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
 import { isDiscarded, isLocalFolder, isLocalVolume, type LocalDataItem } from '../../model/swarm/local-data-item.ts';
 import type { StackMount } from '../stacks.ts';
 import { databaseTasks, localDataOf } from '../swarm/list-local-data.ts';
@@ -73,8 +74,8 @@ function kindOf({ Type, Source = '', ReadOnly, VolumeOptions }: StackMount): Loc
 
 /** What the machine's engine lists. As on a real one, a directory is listed only while a container mounts it. */
 export function listLocalData(world: World, machine: WorldMachine): readonly LocalDataItem[] {
-  const items = (machine.things ?? []).map(({ kind, name }) => ({ kind, name }));
-  if (items.length === 0) return items;
+  const items = (machine.things ?? []).map(({ kind, name, isReceived }) => ({ kind, name, isReceived }));
+  if (items.length === 0) return [];
   const containers = containersOn(world, machine).map(({ task, service, spec, isRunning }) => ({
     Id: task,
     Image: spec.Image,
@@ -90,9 +91,9 @@ export function listLocalData(world: World, machine: WorldMachine): readonly Loc
   }));
   const volumes = items
     .filter(({ kind }) => kind === 'volume' || kind === 'free')
-    .map(({ kind, name }) => ({
+    .map(({ kind, name, isReceived }) => ({
       Name: name,
-      Labels: null,
+      Labels: isReceived ? { [LABEL.received]: 'true' } : null,
       Options: null,
       ...(kind === 'volume' ? { Driver: 'local' } : { Driver: 'shared', Scope: 'global' }),
     }));
@@ -102,7 +103,8 @@ export function listLocalData(world: World, machine: WorldMachine): readonly Loc
     const to = State === 'running' ? null : (exitedAt ?? crashedAt);
     return startedAt && to !== undefined ? [[Id, { from: startedAt, to }] as const] : [];
   });
-  return [...localDataOf(volumes, containers, new Map(runs)), ...items.filter(({ kind }) => kind === 'container')];
+  const standalone = items.flatMap(({ kind, name }) => (kind === 'container' ? { kind, name } : []));
+  return [...localDataOf(volumes, containers, new Map(runs)), ...standalone];
 }
 
 /** Appends the containers that have exited and started to the journal, if the world has one. */

@@ -3,7 +3,8 @@ import { type Snapshot, TAG } from '../../model/data/snapshot.ts';
 import { sha256 } from '../../model/hash.ts';
 import type { StackContainer } from '../stacks.ts';
 import { type Contents, EMPTY, replaceContents, setContentsAside, sourceOn, writesIn } from './disk-contents.ts';
-import { removeLocalResource } from './local-resources.ts';
+import { addLocalResource, removeLocalResource } from './local-resources.ts';
+import type { WorldTask } from './workload.ts';
 import type { World, WorldHelper, WorldMachine, WorldSnapshot } from './world.ts';
 
 /** Simulates backups, restores and the copies of moves. `disk-contents.ts` has the model of a volume's contents. */
@@ -75,15 +76,16 @@ export function remainingSnapshots(
 }
 
 /** When each container on a machine that mounts a volume will exit. Infinity unless it is stopping. */
-function exitsOfUsers(
+export function exitsOfUsers(
   { swarms }: World,
   { membership, stopping = [] }: WorldMachine,
   volume: string,
+  states: readonly WorldTask['state'][] = ['running', 'starting'],
 ): readonly number[] {
   const mountsIt = ({ Mounts }: StackContainer): boolean => Mounts.some(({ Source }) => Source === volume);
   const tasks = swarms.flatMap(({ services, tasks }) =>
     tasks.flatMap(({ node, state, desired, changesAt, service, container }) => {
-      if (node !== membership?.node || (state !== 'running' && state !== 'starting')) return [];
+      if (node !== membership?.node || !states.includes(state)) return [];
       const sources = services.find((candidate) => candidate.id === service)?.localData;
       return (container ? mountsIt(container) : sources?.includes(volume))
         ? (desired === 'shutdown' && changesAt) || Infinity
@@ -180,9 +182,11 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
       if (!copy) return { problem: 'the repository has no such backup' };
       if (act.way !== 'files') return { problem: null };
       if (act.isAhead) setContentsAside(world, machine, act.sources, { service, mark: act.mark });
-      for (const name of act.sources)
+      for (const name of act.sources) {
+        if (act.isOfMove && !sourceOn(machine, name))
+          addLocalResource(machine, { kind: 'volume', name, at: world.at, isReceived: true, ...EMPTY });
         if (!act.isAhead) replaceContents(world, machine, name, contentsIn(copy, name));
-        else if (!sourceOn(machine, name)) replaceContents(world, machine, name, EMPTY);
+      }
       return { problem: null };
     }
   }

@@ -36,9 +36,9 @@ const hasContents = ({ hasUntil, openedAt, wroteAt }: WorldLocalResource): boole
 /** Gives the source other contents, and creates it if it is missing. */
 export function replaceContents(world: World, machine: WorldMachine, name: string, contents: Contents): void {
   // A path is a directory, unless a service outside a stack has created it as a volume.
-  const kind = sourceOn(machine, name)?.kind ?? (name.startsWith('/') ? 'folder' : 'volume');
+  const { kind = name.startsWith('/') ? 'folder' : 'volume', isReceived } = sourceOn(machine, name) ?? {};
   removeLocalResource(machine, kind, name);
-  addLocalResource(machine, { kind, name, at: world.at, ...contents });
+  addLocalResource(machine, { kind, name, at: world.at, ...(isReceived && { isReceived }), ...contents });
 }
 
 /**

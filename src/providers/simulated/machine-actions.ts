@@ -2,9 +2,11 @@ import { ok } from '../../base/result.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Leaving } from '../../model/swarm/leaving.ts';
 import type { ActionHelpers } from './action-helpers.ts';
+import { exitsOfUsers } from './data-work.ts';
 import { addLocalResource, removeLocalResource } from './local-resources.ts';
 import { halt } from './members.ts';
-import { gone } from './problems.ts';
+import { conflict, gone } from './problems.ts';
+import { machineOf } from './reach.ts';
 import { BOOT_MS, HEAL_MANAGER_MS, HEAL_MS, RESTART_MS, THAW_MS } from './times.ts';
 import type { World, WorldMachine } from './world.ts';
 
@@ -39,9 +41,16 @@ export function createMachineActions({ onWorld, onMachine }: ActionHelpers) {
     /** `docker rm` on the machine. */
     removeContainer: (cluster: ClusterName, id: MachineId, name: string) =>
       onMachine(cluster, id, (machine) => removeLocalResource(machine, 'container', name)),
-    /** `docker volume rm` on the machine. */
+    /** `docker container prune` and `docker volume rm` on the machine. Docker refuses a volume that is in use. */
     removeVolume: (cluster: ClusterName, id: MachineId, name: string) =>
-      onMachine(cluster, id, (machine) => removeLocalResource(machine, 'volume', name)),
+      onWorld(cluster, (world) => {
+        const machine = machineOf(world, id);
+        if (!machine) return gone(`machine ${id}`);
+        // A task mounts its volumes, and creates the missing ones, only when it begins to run.
+        if (exitsOfUsers(world, machine, name, ['running']).length > 0)
+          return conflict(`volume ${name}, which is in use`);
+        return ok(removeLocalResource(machine, 'volume', name));
+      }),
     /** The node stays Ready, but skep's calls for data jobs fail there, or work again. */
     refuseDataWork: (cluster: ClusterName, id: MachineId, refusesDataWork = true) =>
       onMachine(cluster, id, (machine) => void Object.assign(machine, { refusesDataWork })),

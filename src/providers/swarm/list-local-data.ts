@@ -2,6 +2,7 @@ import type { Engine } from '../../docker/engine.ts';
 import { holdsDatabase } from '../../model/data/database-directory.ts';
 import { databaseImageOf } from '../../model/data/database-image.ts';
 import { PROXY_VOLUME } from '../../model/sites/route.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
 import {
   isDiscarded,
   isLocalFolder,
@@ -133,7 +134,12 @@ const ORDER = ['volume', 'folder', 'container', 'free'] satisfies LocalDataItem[
  */
 const volumeItem = ({ Name, Driver, Scope, Labels, Options }: VolumeRow): LocalDataItem => {
   const isLocal = Driver === 'local' ? isLocalVolume(Driver, Options) : Scope === 'local';
-  return { kind: isLocal && !isDiscarded(Labels) ? 'volume' : 'free', name: Name, ...composeOf(Labels, 'volume') };
+  return {
+    kind: isLocal && !isDiscarded(Labels) ? 'volume' : 'free',
+    name: Name,
+    ...(Labels?.[LABEL.received] !== undefined && { isReceived: true }),
+    ...composeOf(Labels, 'volume'),
+  };
 };
 
 /** Includes exited tasks, because their bind-mounted directories still exist. */

@@ -9,6 +9,7 @@ import type { LiveSituation } from '../situation.ts';
 import { admit, keyOf } from './admit.ts';
 import { changeOf, type DataFinding } from './change.ts';
 import { currentCopies } from './current-copies.ts';
+import { wasReceived } from './unverified-moves.ts';
 import { futureUsers, nodeNamed, willBeMounted } from './users.ts';
 import { withVerification } from './verification.ts';
 
@@ -29,7 +30,14 @@ export const advanceData = (
 ): readonly VolumeCopy[] =>
   confirmedCopies(situation, stacks)
     .map((copy) => withRestored(withLeftBehind(copy, situation), situation))
-    .map((copy) => withVerification(copy, situation));
+    .map((copy) => withVerification(withReceived(copy, situation), situation));
+
+/** Sets `wasReceived` once the node lists the label of a move, and retains it while the copy is current. */
+function withReceived({ wasReceived: _, ...copy }: VolumeCopy, situation: LiveSituation): VolumeCopy {
+  const node = nodeNamed(copy.disk?.node, situation);
+  const isListed = node?.machine.localData?.some(({ name, isReceived }) => isReceived && name === copy.source);
+  return isCurrent(copy) && (isListed || wasReceived(copy, situation)) ? { ...copy, wasReceived: true } : copy;
+}
 
 /** Sets `wasRestored` when a restore supersedes a copy on a user-provided server, and retains it while it is superseded. */
 function withRestored(marked: VolumeCopy, situation: LiveSituation): VolumeCopy {

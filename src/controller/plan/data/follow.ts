@@ -220,10 +220,10 @@ const withUser = (copy: VolumeCopy, { name }: ServiceView): VolumeCopy => ({
 
 /**
  * Whether the node is known not to have the copy, because it has another disk or no longer lists the volume. A listing
- * that is missing, or cut off after 200 items, proves nothing.
+ * that is missing, stale, or cut off after 200 items, proves nothing.
  */
 export function isGoneFrom(node: Node, { source, disk, mark }: VolumeCopy): boolean {
-  const { localData } = node.machine;
+  const localData = node.machine.hasStaleListing ? null : node.machine.localData;
   if (disk && hasDisk(node, { ...disk, volumes: isBind(source) ? [] : [source] }) === false) return true;
   // Engines do not report an unused host directory.
   if (!localData || isBind(source) || localData.some(({ name }) => name.startsWith('('))) return false;

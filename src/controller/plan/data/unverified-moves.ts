@@ -3,7 +3,7 @@ import { isMoveMark, parseReplacedVolume, type ReplacedBy, timeOfMark } from '..
 import { copiesOfSources, isCurrent, type UnverifiedMove, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
-import { MAX_LISTED_ITEMS } from '../../../model/swarm/local-data-item.ts';
+import { type LocalDataItem, MAX_LISTED_ITEMS } from '../../../model/swarm/local-data-item.ts';
 import { asideMarkOf } from '../moves/phase-work.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
@@ -127,10 +127,24 @@ function dataNodesOf(source: string, situation: LiveSituation): readonly string[
   });
 }
 
-/** Whether a service would start on an empty volume on this node. */
+/** See `wasReceived` of a copy. The up-to-date copies do not carry it. */
+export const wasReceived = ({ source, disk }: VolumeCopy, { copies }: LiveSituation): boolean =>
+  copiesOfSources(copies, [source]).some((copy) => copy.wasReceived && copy.disk?.node === disk?.node);
+
+/** The node's listing, if it proves that the node has nothing else. One that is missing, stale or cut off does not. */
+function completeListingOf(hostname: string, situation: LiveSituation): readonly LocalDataItem[] | null {
+  const { engine, localData, hasStaleListing } = nodeNamed(hostname, situation)?.machine ?? {};
+  return engine && localData && !hasStaleListing && localData.length < MAX_LISTED_ITEMS ? localData : null;
+}
+
+/** Whether a service would start, or has started, on an empty volume on this node. */
 function hasLostVolume(hostname: string, source: string, situation: LiveSituation): boolean {
   const copy = copiesOfSources(currentCopies(situation), [source]).find(({ disk }) => disk?.node === hostname);
-  if (copy) return copy.mark === 'lost' && copy.isGivenUp === true;
+  if (copy?.mark === 'lost') return copy.isGivenUp === true;
+  if (copy) {
+    const listing = wasReceived(copy, situation) ? completeListingOf(hostname, situation) : null;
+    return listing !== null && !listing.some(({ name, isReceived }) => isReceived && name === source);
+  }
   const node = nodeNamed(hostname, situation);
   return node !== undefined && !discardsData(node) && isGoneFrom(node, { source, users: [] });
 }
@@ -142,11 +156,9 @@ const filesOn = (hostname: string | undefined, situation: LiveSituation): readon
     .filter(({ mark }) => isMoveMark(mark))
     .sort((a, b) => (a.mark < b.mark ? -1 : 1));
 
-/** Whether the source is known not to have the move's files. A listing that is missing, recent or cut off proves nothing. */
+/** Whether the source is known not to have the move's files. */
 export function areFilesGone({ at, aside }: UnverifiedMove, from: string, situation: LiveSituation): boolean {
-  const { engine, localData } = nodeNamed(from, situation)?.machine ?? {};
-  if (!engine || !localData || localData.length >= MAX_LISTED_ITEMS || situation.now - at < LISTING_LAG_MS)
-    return false;
+  if (!completeListingOf(from, situation) || situation.now - at < LISTING_LAG_MS) return false;
   return !filesOn(from, situation).some(
     ({ service, mark }) => !aside || (service === aside.service && mark === aside.mark),
   );

@@ -193,6 +193,7 @@ function destinationProblemOf(hostname: string, node: Node | undefined, situatio
     return 'the swarm does not list all its nodes yet';
   const problem = readinessProblemOf(hostname, node);
   if (!node || problem !== null) return problem;
+  if (node.machine.hasStaleListing) return `the volumes on ${hostname} cannot be listed`;
   if (node.machine.leaving) return `${hostname} is being terminated`;
   // skep does not protect such a node.
   if (discardsData(node)) return null;

@@ -1,7 +1,7 @@
 import { isMoveMark, parseReplacedVolume } from '../../../model/data/replaced-data.ts';
 import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
-import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { AWAITING_RESTORE, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isJob } from '../drains/placement.ts';
@@ -65,10 +65,16 @@ export function withMoveSources(
   return { ...infrastructure, machines };
 }
 
-/** A job that skep deploys does not count, because skep pins it to the data before its next run. */
+/**
+ * A service that a restore has stopped is pinned to no node, and that restore may be filling this very volume. A job that
+ * skep deploys does not count, because skep pins it to the data before its next run.
+ */
 function isPinnedElsewhere({ source, disk }: VolumeCopy, { services }: SwarmView): boolean {
   const pinnedNodes = services
     .filter((service) => service.localData.includes(source) && !(isJob(service) && LABEL.deployed in service.labels))
     .map(pinnedNodeFromConstraints);
-  return pinnedNodes.length > 0 && pinnedNodes.every((pinnedNode) => pinnedNode !== null && pinnedNode !== disk?.node);
+  return (
+    pinnedNodes.length > 0 &&
+    pinnedNodes.every((node) => node !== null && node !== AWAITING_RESTORE && node !== disk?.node)
+  );
 }

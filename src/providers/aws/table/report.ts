@@ -32,8 +32,8 @@ export interface Report {
    */
   readonly hash?: string;
   /**
-   * The node's local data, as last reported by its engine. Null if the engine never reported it. Omitted by agent
-   * releases that do not support this.
+   * The node's local data, as last reported by its engine. Null if the engine never reported it, or responds but has
+   * failed to list it. Omitted by agent releases that do not support this.
    */
   readonly things?: readonly LocalDataItem[] | null;
 }

@@ -3,7 +3,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { deleteRequested } from './deletion.ts';
 import { renamingJob, withoutDeletion } from './host-access.ts';
 import { type InspectedSource, inspectSources } from './inspect-sources.ts';
-import { asLines, type JobContext, JobError, type ScriptJob } from './job.ts';
+import { asLines, type ContainerMount, type JobContext, JobError, type ScriptJob } from './job.ts';
 import { createVolume, replacedDirectory, VOLUME_KIND } from './journal.ts';
 import { runScript } from './script-container.ts';
 import { mountsFor, pathOf } from './sources.ts';
@@ -33,7 +33,7 @@ export async function moveJob(action: MoveAction, context: JobContext): Promise<
       return {
         script: 'receive.sh',
         variables: { ...paths, ...receiveVariables(action) },
-        mounts,
+        mounts: action.isOfMove ? mounts.map(asReceived) : mounts,
         ...(!action.isOfMove && { hostConfig: await withoutDeletion(context) }),
         exclusive: { sources, ...(action.isAhead && { except: context.service }) },
         ...(isFinalCopy(action) && { release: action.backup }),
@@ -50,6 +50,12 @@ export async function moveJob(action: MoveAction, context: JobContext): Promise<
       return retireJob(context, await inspectSources(context, sources), action.mark, true);
   }
 }
+
+/** Docker applies the label only if it creates the volume. A move has no other kind of mount. */
+const asReceived = (mount: ContainerMount): ContainerMount => ({
+  ...mount,
+  VolumeOptions: { Labels: { [LABEL.received]: 'true' } },
+});
 
 const receiveVariables = ({ backup, bytes, mark, isAhead, isOfMove }: FilesRestore) => ({
   SKEP_SNAPSHOT: backup,

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { ok } from '../../../../src/base/result.ts';
 import { SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { formatUtcTime } from '../../../../src/model/iso-time.ts';
@@ -221,6 +222,27 @@ describe('a destination that is destroyed after the source has failed to set its
     await shop.until(shop.hold);
     expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
     expect(shop.hold()?.why).toContain('may have writes that the current data lacks');
+  });
+});
+
+describe('a volume that is deleted on the destination, and that Docker creates again before the next listing', () => {
+  it('fails the verification, and is replaced by the files on the source', async () => {
+    const shop = await afterSwitch();
+    const { acts, cluster, clock } = shop.sim;
+    const remove = () => acts.removeVolume(cluster, shop.to as MachineId, 'shop_rows');
+    expect(await remove()).toMatchObject({ ok: false });
+    await shop.sim.worlds.change(cluster, null, AbortSignal.timeout(60_000), ({ world }) => {
+      for (const task of world?.swarms[0]?.tasks ?? [])
+        if (task.state === 'running') Object.assign(task, { desired: 'shutdown', state: 'failed', changesAt: null });
+      return ok(undefined);
+    });
+    expect(await remove()).toMatchObject({ ok: true });
+    await clock.step(20_000);
+    expect(Object.keys(shop.writesOn(shop.to))).toEqual([expect.stringContaining(shop.to)]);
+    await shop.wait(20 * 60_000);
+    expect(shop.hold()?.why).toContain('either choice loses writes');
+    await runAdvice(shop.hold()?.nextSteps ?? [], shop.back, shop.type);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
   });
 });
 

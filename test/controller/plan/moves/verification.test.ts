@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { withLastKnownState } from '../../../../src/controller/last-known-state.ts';
 import { asideMarkOf } from '../../../../src/controller/plan/moves/phase-work.ts';
 import type { ServiceBackupRecord } from '../../../../src/model/data/backups.ts';
 import type { RestoreOperation } from '../../../../src/model/data/operation.ts';
@@ -8,9 +9,17 @@ import { isoTime } from '../../../../src/model/iso-time.ts';
 import type { Machine, Observed } from '../../../../src/model/observed.ts';
 import { pinToNode } from '../../../../src/model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../../src/model/stack.ts';
+import type { LocalDataItem } from '../../../../src/model/swarm/local-data-item.ts';
 import type { ServiceView, StackFacts } from '../../../../src/model/swarm/swarm-view.ts';
 import { aDesired, aService, aTask, START } from '../../../support/planner/builders.ts';
-import { ADMITTED, aSituation, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
+import {
+  ADMITTED,
+  aSituation,
+  type Situation,
+  seen,
+  withMachine,
+  withMember,
+} from '../../../support/planner/worlds.ts';
 import {
   BACKUPS,
   decide,
@@ -226,6 +235,48 @@ describe('a failed verification', () => {
     expect(atMinute(5, withListing(null))).toMatchObject({ isVerified: false });
     const caches = Array.from({ length: 199 }, (_, i) => ({ kind: 'free', name: `cache${i}` }) as const);
     expect(atMinute(5, withListing([VOLUME, ...caches]))).toMatchObject(STAYS);
+  });
+
+  /** The node's engine responds, but its listing fails, and the previous status has these items. */
+  function withFailingListing(world: Situation, id: string, things: readonly LocalDataItem[]): Situation {
+    const observation = { infrastructure: { value: { machines: [{ id, things }] } } };
+    const failing = seen(withMachine(world, id, { localData: null }));
+    const { infrastructure } = withLastKnownState(failing, { status: { observation } } as never);
+    return { ...world, machines: infrastructure.ok ? infrastructure.value.machines : [] };
+  }
+
+  it.each([
+    ['the aside', [VOLUME]],
+    ['the volume existed', []],
+  ])('is not ended by a listing from before %s, while the listing fails', (_, things) => {
+    const { isVerified, next } = atMinute(5, withFailingListing(afterRestore(), W1, things));
+    expect(isVerified).toBe(false);
+    expect(atMinute(6, withRecord(afterRestore(), next.record))).toMatchObject(STAYS);
+  });
+
+  describe('of a volume that the move has created', () => {
+    const RECEIVED = { ...VOLUME, isReceived: true } as const;
+    const delivered = () => decide(withMachine(afterMove(), W2, { localData: [RECEIVED] })).next;
+
+    it.each([
+      ['deleted', []],
+      ['deleted and created again', [VOLUME]],
+    ])('S43: follows at once if it is %s', (_, localData) => {
+      for (const minutes of [0, 600]) {
+        const plan = atMinute(minutes, withMachine(delivered(), W2, { localData }));
+        expect(plan).toMatchObject(STAYS);
+        expect(commandsOf(plan)).toContain(RETURN);
+      }
+    });
+
+    it('does not follow from a stale listing, which does not verify the move either', () => {
+      expect(atMinute(5, delivered())).toMatchObject(LEAVES);
+      for (const things of [[], [RECEIVED]]) {
+        const plan = atMinute(5, withFailingListing(delivered(), W2, things));
+        expect(plan).toMatchObject({ ...STAYS, holds: [] });
+        expect(atMinute(5, withRecord(delivered(), plan.next.record))).toMatchObject(LEAVES);
+      }
+    });
   });
 
   it('also follows the move of a service without replicas, whose destination otherwise only has to be up', () => {

@@ -46,13 +46,15 @@ export async function performDuringMove(
     return intent.id;
   }
 
-  if (how === 'exit') {
-    const world = await until(
-      ({ swarms }) => swarms[0]?.members.filter((m) => m.availability === 'active').length === 2,
-    );
-    const services = world?.swarms[0]?.services ?? [];
+  function endTasks(): Promise<EventOutcome> {
+    const services = sim.worlds.read(cluster)?.swarms[0]?.services ?? [];
     const roll = (services.findIndex(({ name }) => name === SERVICE) + 0.5) / services.length;
-    const outcome = await performOnSwarm(sim, actions, cluster, { cluster: 0, kind: 'end-tasks', roll });
+    return performOnSwarm(sim, actions, cluster, { cluster: 0, kind: 'end-tasks', roll });
+  }
+
+  if (how === 'exit') {
+    await until(({ swarms }) => swarms[0]?.members.filter((m) => m.availability === 'active').length === 2);
+    const outcome = await endTasks();
     await clock.step(10_000);
     const created = sim.worlds.read(cluster)?.machines.filter((machine) => {
       const volume = sourceOn(machine, VOLUME);
@@ -74,8 +76,12 @@ export async function performDuringMove(
     return { what: `${move.from} is destroyed after the final copy` };
   }
   await clock.step(ms);
-  await actions.removeMachine(cluster, move.to as MachineId);
-  await clock.step(30_000);
+  if (how === 'prune') {
+    await endTasks();
+    const removed = await actions.removeVolume(cluster, move.to as MachineId, VOLUME);
+    if (!removed.ok) return { what: `${VOLUME} cannot be deleted on ${move.to}` };
+  } else await actions.removeMachine(cluster, move.to as MachineId);
+  await clock.step(how === 'prune' ? PATIENCE_MS : 30_000);
   const world = sim.worlds.read(cluster);
   const snapshot = world && snapshotsIn(world).findLast(({ service }) => service === SERVICE);
   const id = await request('restore', {
@@ -86,6 +92,6 @@ export async function performDuringMove(
   await until(({ record }) => record?.backups?.results?.some((result) => result.id === id));
   await request('retry', { subject: 'rollout' });
   return {
-    what: `${move.to} was destroyed after the move, and an operator has run a ${how} on ${move.from} and skep retry`,
+    what: `${move.to} lost the data after the move (${how}), and an operator has recovered it on ${move.from} and run skep retry`,
   };
 }

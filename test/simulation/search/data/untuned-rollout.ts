@@ -17,7 +17,10 @@ const WEB = { web: { ...UPLOADS, deploy: { labels: { 'skep.backup': 'files' } } 
 const JOB = { thumbnails: { ...UPLOADS, deploy: { mode: 'replicated-job' } } };
 
 /** Consecutive seeds of this kind take them in turn. The search without faults gets every second one, and so no `refusal`. */
-const INCIDENTS = ['restore', 'exit', 'lose-source', 'job', 'refusal', 'return'] as const;
+const INCIDENTS = [
+  ...(['restore', 'exit', 'lose-source', 'job', 'refusal', 'return'] as const),
+  ...(['restore', 'exit', 'lose-source', 'job', 'refusal', 'prune'] as const),
+];
 
 export function untunedRollout(seed: number, dice: Dice): Scenario {
   const { chance, pick, between } = dice;
