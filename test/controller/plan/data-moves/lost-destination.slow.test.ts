@@ -247,6 +247,16 @@ describe('a volume that is deleted on the destination, and that Docker creates a
 });
 
 describe('a destination that is lost later', () => {
+  it('is replaced by the files on a source that skep has already drained', async () => {
+    const shop = await afterSwitch({ ...UNSAVED, ...SAVED_FILES });
+    const members = () => shop.sim.worlds.read(shop.sim.cluster)?.swarms[0]?.members ?? [];
+    await shop.until(() => members().find(({ hostname }) => hostname === shop.from)?.availability === 'drain');
+    await shop.destroy();
+    await shop.untilDown();
+    await runAdvice(await shop.untilDown(), shop.back, shop.type);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+  });
+
   it('is first replaced by its backup, which is newer than the files on the source', async () => {
     const shop = await afterSwitch();
     await shop.wait(60_000);
