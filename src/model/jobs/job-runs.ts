@@ -18,6 +18,8 @@ export const jobRunSchema = z.object({
       state: z.enum(RERUN_STATES),
       /** The service's version index when the request was accepted. Another one shows that Docker has the request. */
       version: z.number(),
+      /** For a Docker job: its iteration at the same time. It overrides `version`, which a Raft election also changes. */
+      jobIteration: optional(z.number()),
       /** For a service with `skep.one-shot`, which only a forced update runs: the number of those at the same time. */
       forcedUpdates: optional(z.number()),
       /** Why it was refused, or how it failed. */

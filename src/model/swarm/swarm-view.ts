@@ -257,6 +257,8 @@ export interface StackFacts {
   readonly job?: JobFacts;
   /** For a one-shot job that is not a Docker job: how often an update was forced. Omitted by older agents. */
   readonly forcedUpdates?: number;
+  /** For a Docker job: changes with each update, but not with a Raft election as the version does. Omitted by older agents. */
+  readonly jobIteration?: number;
   /** When tasks of the current version crashed, by their nodes' clocks. Known only while a task is new or missing. */
   readonly crashedAt?: readonly number[];
   /** The ID of the node of each of these crashes. Omitted by older agents. */

@@ -33,6 +33,7 @@ export function viewStackFacts(world: World, swarm: WorldSwarm, service: WorldSe
     ...(run && { run }),
     ...(job && { job }),
     ...(job?.isService && { forcedUpdates: service.forceUpdate }),
+    ...(job && !job.isService && { jobIteration: service.jobIteration ?? 0 }),
   };
 }
 

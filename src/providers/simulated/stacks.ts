@@ -125,7 +125,10 @@ function upsertService(world: World, swarm: WorldSwarm, request: StackService, i
     delete existing.broken;
     Object.assign(existing, service);
     // Every update of a Docker job runs it again.
-    if (isJob(request) && isOneShot(request)) swarm.tasks = swarm.tasks.filter((task) => task.service !== existing.id);
+    if (isJob(request) && isOneShot(request)) {
+      swarm.tasks = swarm.tasks.filter((task) => task.service !== existing.id);
+      existing.jobIteration = (existing.jobIteration ?? 0) + 1;
+    }
   }
   startServiceUpdate(swarm, existing ?? service);
   if (existing && !isJob(existing)) useExistingTasks(world, swarm, existing);

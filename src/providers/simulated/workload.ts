@@ -29,6 +29,8 @@ export interface WorldService {
   forceUpdate: number;
   /** Run time of a job's task, in ms. */
   jobMs: number;
+  /** How often a deployment has run a one-shot Docker job again. */
+  jobIteration?: number;
   /** The time that a task needs to stop, within its `stop_grace_period`. Default: `TASK_STOP_MS`. */
   stopMs?: number;
   /** Tasks created from the current spec fail to start. */

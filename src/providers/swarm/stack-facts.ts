@@ -106,6 +106,7 @@ export function stackFactsOf(
     ...(run && { run }),
     ...(job && { job }),
     ...(job?.isService && { forcedUpdates: service.Spec.TaskTemplate?.ForceUpdate ?? 0 }),
+    ...(job && !job.isService && { jobIteration: service.JobStatus?.JobIteration?.Index ?? 0 }),
   };
 }
 

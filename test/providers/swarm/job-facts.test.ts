@@ -40,6 +40,10 @@ describe('the result of a Docker job', () => {
   const job = (TotalCompletions = 1) => aService({ Mode: { ReplicatedJob: { TotalCompletions } } }, iteration);
   const globalJob = aService({ Mode: { GlobalJob: {} } }, iteration);
   const why = 'exit of version 2';
+  it('belongs to an iteration, which Docker omits while it is 0', () => {
+    const first = aService({ Mode: { GlobalJob: {} } }, { JobStatus: { JobIteration: {} } });
+    expect([first, job()].map((service) => factsOf(service, [])?.jobIteration)).toEqual([0, 2]);
+  });
   it.each<[string, ApiService, readonly ApiTask[], object]>([
     ['ignores an earlier run', job(), [aTask(1, 'complete', 'complete')], { state: 'running' }],
     ['is open while it runs', job(), [aTask(2, 'running', 'complete')], { state: 'running' }],

@@ -11,7 +11,7 @@ import { firstHealthProblem } from '../health/health.ts';
 import { withdrawalOf } from '../health/old-tasks.ts';
 import { evaluateStoppedUpdates, rollbackReasonsOf, untilTimeout } from '../health/stopped-updates.ts';
 import { withBackupFirst } from '../jobs/backup-first.ts';
-import { firstFailedJob, firstRunningJob } from '../jobs/one-shot.ts';
+import { firstFailedJob, firstRunningJob, isRerunUnsent } from '../jobs/one-shot.ts';
 import {
   dependenciesOf,
   hasDesiredVersion,
@@ -40,6 +40,7 @@ export function isSubmitted(name: string, stack: StackSituation, record: StackRe
   const service = stack.liveServices.find((candidate) => candidate.name === name);
   if (service && withdrawalOf(service, stack, record?.deployment)) return true;
   if (!service || versionBefore === undefined || service.version === versionBefore) return false;
+  if (isRerunUnsent(service, record)) return false;
   return hasDesiredVersion(service, stack) || service.deployment?.stopped === 'rolled back';
 }
 

@@ -14,7 +14,7 @@ import { releasesOf } from '../rollback/release-list.ts';
 import { mapReleases } from '../rollback/releases.ts';
 import type { DeploymentPlan, StackSituation } from '../stack-plan.ts';
 import { isOrdered } from '../stack-plan.ts';
-import { withRecordedResult } from './one-shot.ts';
+import { isRerunUnsent, withRecordedResult } from './one-shot.ts';
 
 /**
  * Records when each one-shot job last completed, and queues a completed job when an operator asks for it. The request's ID
@@ -59,7 +59,7 @@ type Rerun = NonNullable<JobRun['rerun']>;
  */
 function progressOf(rerun: Rerun, job: ServiceView, stack: StackSituation, record: StackRecord): Rerun {
   if (rerun.state !== 'Queued' && rerun.state !== 'Running') return rerun;
-  const isUpdated = job.version !== rerun.version;
+  const isUpdated = job.version !== rerun.version && !isRerunUnsent(job, record);
   // A service with `skep.one-shot` gets two updates. Until the forced one, it shows the result of its previous run.
   const awaitsForce = rerun.forcedUpdates !== undefined && rerun.forcedUpdates === job.deployment?.forcedUpdates;
   if (!isUpdated || awaitsForce) {
@@ -80,11 +80,12 @@ function withRerunRequest(job: ServiceView, stack: StackSituation, record: Stack
   // A second request must not hide the result of the first, so it waits.
   if (run.rerun?.state === 'Queued' || run.rerun?.state === 'Running') return record;
   const because = refusalOf(intent, job, stack, record);
-  const { forcedUpdates } = job.deployment ?? {};
+  const { forcedUpdates, jobIteration } = job.deployment ?? {};
   const rerun: Rerun = {
     id: intent.id,
     version,
     ...(forcedUpdates !== undefined && { forcedUpdates }),
+    ...(jobIteration !== undefined && { jobIteration }),
     ...(because ? { state: 'Refused', because } : { state: 'Queued' }),
   };
   const handled = { ...record, jobRuns: { ...record.jobRuns, [name]: { ...run, rerun } } };

@@ -92,3 +92,9 @@ export function firstRunningJob(services: readonly ServiceView[], stack: HealthC
   const pending = swarm.tasks.find((task) => task.serviceId === job.id && occupiesNode(task) && task.nodeId === null);
   return { cause: `waiting for job ${job.name} to complete${pending?.detail ? ` (${pending.detail})` : ''}` };
 }
+
+/** Whether Docker is known not to have received the queued rerun of a Docker job, whatever the service's version says. */
+export function isRerunUnsent({ name, deployment }: ServiceView, record: StackRecord | undefined): boolean {
+  const { state, jobIteration } = record?.jobRuns?.[name]?.rerun ?? {};
+  return state === 'Queued' && jobIteration !== undefined && jobIteration === deployment?.jobIteration;
+}

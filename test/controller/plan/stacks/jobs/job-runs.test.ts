@@ -182,6 +182,24 @@ describe('a completed job', () => {
     expect([runs(), (await cluster.operate(...RERUN)).code, runs()]).toEqual([0, 0, 1]);
   });
 
+  it.each(['DependsOn', 'Parallel'])('is run once if a Raft election changes its version first: %s', async (order) => {
+    const cluster = await aReleaseCluster({ order });
+    await cluster.deploy(shop('1'));
+    const stacks = cluster.sim.provider.stacks as Stacks;
+    const deploy = stacks.deploy.bind(stacks);
+    vi.spyOn(stacks, 'deploy').mockImplementationOnce(async (name, services, signal) => {
+      await cluster.sim.worlds.change(name, null, signal, ({ world }) => {
+        for (const swarm of world?.swarms ?? []) for (const service of swarm.services) service.version = ++swarm.index;
+        return ok(undefined);
+      });
+      return deploy(name, services, signal);
+    });
+    const runs = watchRuns(cluster);
+    expect((await cluster.operate(...RERUN)).code).toBe(0);
+    await cluster.reconcileFor(20_000);
+    expect([runs(), rerunOf(cluster)?.state]).toEqual([1, 'Completed']);
+  });
+
   it('is not run for a request that has expired', async () => {
     const cluster = await aReleaseCluster();
     await cluster.deploy(shop('1'));
