@@ -20,15 +20,23 @@ function locallyRenewedUrls(spec: ClusterSpec): readonly string[] {
   return routesOf(spec).flatMap((route) => (route.certificate === undefined ? routeUrlOf(route) : []));
 }
 
-/** The keys of a service's networks. Undefined if the files do not declare it. */
-function networksIn(stack: DeployPlan['previous'], key: string): readonly string[] | undefined {
-  const service = stack?.file.services[key];
-  return service && Object.keys(service.networks ?? { default: null }).sort();
+/** The Docker names of a service's networks. Undefined if the files do not declare it. */
+function networksIn(version: DeployPlan['previous'], stack: string, key: string): readonly string[] | undefined {
+  const service = version?.file.services[key];
+  const nameOf = (network: string): string => version?.file.networks?.[network]?.name ?? `${stack}_${network}`;
+  return (
+    service &&
+    Object.keys(service.networks ?? { default: null })
+      .map(nameOf)
+      .sort()
+  );
 }
 
 const leavesNetwork = ({ stack, previous, rendered }: DeployPlan): boolean =>
   (stack.routes ?? []).some(({ service }) =>
-    networksIn(previous, service)?.some((network) => !networksIn(rendered, service)?.includes(network)),
+    networksIn(previous, stack.name, service)?.some(
+      (network) => !networksIn(rendered, stack.name, service)?.includes(network),
+    ),
   );
 
 /** The ports that the stack has published so far, and that a route replaces. */
@@ -63,7 +71,8 @@ export function describeRouteChanges(plan: DeployPlan): readonly string[] {
   const before = controllerSpecBefore(plan);
   function networksOf(service: string): string | undefined {
     const key = composeKeyOf(service, stack.name);
-    const networks = key === service ? undefined : (networksIn(rendered, key) ?? networksIn(previous, key));
+    const networks =
+      key === service ? undefined : (networksIn(rendered, stack.name, key) ?? networksIn(previous, stack.name, key));
     return networks?.join();
   }
   const facts = { services: observedServices(status), networksOf };

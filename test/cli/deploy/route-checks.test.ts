@@ -115,3 +115,20 @@ it('the plan shows what a path and a redirect do', async () => {
   expect(output).toContain('shop.test/api/users → myshop_tool:3000/api/users');
   expect(output).toContain('+ route www.shop.test: redirect to https://shop.test/');
 });
+
+it("the plan announces the proxy's restart if a routed service's network gets another name", async () => {
+  const { deploy, put: write } = await aProjectWithTool();
+  await deploy({}, ...ROUTE);
+  async function announcesRestart(network: object) {
+    await write('My.Shop', { 'compose.skep.yaml': JSON.stringify({ networks: { default: network } }) });
+    const { code, output } = await deploy({});
+    return [code, output.includes('The proxy skep-edge restarts')];
+  }
+  expect([
+    await announcesRestart({ name: 'myshop_default' }),
+    await announcesRestart({ name: 'shared', external: true }),
+  ]).toEqual([
+    [WRITTEN, false],
+    [WRITTEN, true],
+  ]);
+});
