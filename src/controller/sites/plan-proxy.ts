@@ -139,12 +139,16 @@ export function servedCertificateOf(state: ProxyState, host: string): StoredObje
   return objectsOf(state, 'certificate').find((one) => one.host === host && spec.includes(`"${one.id}"`));
 }
 
-/** Until the wanted certificate exists, the host keeps any other that it has. */
+/**
+ * Until the wanted certificate exists, the host keeps any other that it has. A user's certificate that the loader lacks does
+ * not count, because Caddy may have rejected it, and it would then block every later configuration.
+ */
 export function certificateOf(state: ProxyState, host: string, wanted: WantedCertificate) {
   const own = objectsOf(state, 'certificate')
     .filter((certificate) => certificate.host === host)
     .sort((a, b) => b.validTo - a.validTo || (a.name < b.name ? -1 : 1));
-  return own.find((one) => isWanted(one, wanted)) ?? servedCertificateOf(state, host) ?? own[0];
+  const spare = own.find(({ issuer }) => issuer !== null || !loaderOf(state));
+  return own.find((one) => isWanted(one, wanted)) ?? servedCertificateOf(state, host) ?? spare;
 }
 
 /** The overlay networks of a service. Null if it does not exist. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { caddyConfigOf, targetOf } from '../../../src/controller/sites/caddy-config.ts';
+import { parseCertificate } from '../../../src/controller/sites/certificates.ts';
 import { RESTART_TIMING } from '../../../src/controller/sites/proxy-service.ts';
 import { downSinceOf, exitsAtStart, interruptedServicesOf } from '../../../src/controller/sites/swarm-facts.ts';
 import { unreadyRouteOf } from '../../../src/model/sites/route.ts';
@@ -246,6 +247,28 @@ describe('a configuration that Caddy rejects', () => {
     await settle({ routes: [at(82), WWW] });
     const routes = await run(2 * STEP, STEP, { routes: [at(81)] });
     expect([unreadyRouteOf(routes), targets()]).toEqual([undefined, ['shop_web:81']]);
+  });
+
+  it.each([
+    ['leaves its certificate to a new ACME account', {}, { state: 'Configured' }],
+    ['names a file that is missing', { certificate: 'missing.pem' }, { problem: 'CertificateMissing' }],
+  ])('no longer has the certificate of a route that now %s', async (_, correction, expected) => {
+    const { run, world, deps, served } = aSwarm();
+    const files = { 'shop.pem': await issue('shop.test', world.now), 'bad.pem': await issue('www.test', world.now) };
+    const readFile = async (name: string) => (name in files ? ok(files[name as 'bad.pem']) : deps.readFile(name));
+    const shop = { ...SHOP, certificate: 'shop.pem' };
+    await run(6 * MINUTE, MINUTE, { routes: [shop], readFile, acme: undefined });
+    const bad = { routes: [shop, { ...WWW, certificate: 'bad.pem' }], readFile, acme: undefined };
+    const parsed = parseCertificate(files['bad.pem'], 'www.test', world.now);
+    // The configuration has the fingerprint as a tag.
+    world.invalidHost = parsed.ok ? parsed.value.fingerprint : '';
+    expect(await run(5 * STEP, STEP, bad)).toMatchObject(reported);
+    const routes = [
+      { ...shop, port: 81 },
+      { ...WWW, ...correction },
+    ];
+    expect(await run(8 * MINUTE, STEP, { routes, readFile })).toMatchObject([{ state: 'Configured' }, expected]);
+    expect(served().routes.get('shop.test')?.upstream).toBe('shop_web:81');
   });
 
   it('for a new certificate reports the one that is still served', async () => {
