@@ -1,7 +1,7 @@
 import { mapLimit } from '../../base/concurrency.ts';
 import type { Result } from '../../base/result.ts';
 import { type AcmeSettings, LETS_ENCRYPT } from '../../model/cluster-spec/routes-schema.ts';
-import { PROXY_SERVICE, pendingStatusOf, type Route, type RouteStatus } from '../../model/sites/route.ts';
+import { PROXY_SERVICE, pendingStatusOf, type Route, type RouteStatus, statusAmong } from '../../model/sites/route.ts';
 import { type ApplyDeps, applyProxy } from './apply-proxy.ts';
 import { onePerHost, readCaddyConfig } from './caddy-config.ts';
 import { generateKey, parseCertificate, thumbprintOf } from './certificates.ts';
@@ -17,6 +17,7 @@ import {
   isPaused,
   isUpdating,
   isWanted,
+  loaderOf,
   proxyOf,
   runningRoutesOf,
   upstreamNetworksOf,
@@ -112,7 +113,8 @@ async function updateProxy(
   const delivery = deliveryOf(state, deps, clock.monotonic());
   const mayBeRedirected = routes.some(({ delay }) => delay?.mayBeRedirected);
   const isHolding = clock.monotonic() - postponedSince < MAX_POSTPONEMENT_MS && mayHoldRequests(state, deps);
-  const progress = await applyProxy(state, routes, delivery, { ...deps, thumbprint, mayBeRedirected, isHolding });
+  const planned = delivery && !loaderOf(state) ? withServedTargets(routes, previous) : routes;
+  const progress = await applyProxy(state, planned, delivery, { ...deps, thumbprint, mayBeRedirected, isHolding });
   const now = clock.now();
   const times = { laggingSince: delivery?.laggingSince, ...(progress.state === 'postponed' && { postponedSince }) };
   const served = isDelivering(state, delivery, now)
@@ -135,6 +137,16 @@ async function updateProxy(
     nextAt: Math.min(...dueTimes, isAtRest ? NEVER : now + POLL_MS),
   };
 }
+
+/**
+ * If the loader was removed, only the last status tells what the proxy serves. A frozen route would return to its target of
+ * the proxy's last restart.
+ */
+const withServedTargets = (routes: readonly RouteWork[], previous: readonly RouteStatus[]): readonly RouteWork[] =>
+  routes.map((route) => {
+    const { isFrozen: _, ...declared } = route;
+    return statusAmong(previous, route)?.state === 'Configured' ? declared : route;
+  });
 
 /** Caddy ties a held request to its configuration. An update may have started since the reconciliation, during an order. */
 function mayHoldRequests(state: ProxyState, { interruptedServices, clock }: SyncDeps): boolean {

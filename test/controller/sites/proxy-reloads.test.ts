@@ -174,6 +174,20 @@ describe('a node without a loader', () => {
     lists.services = lists.services?.filter(({ Spec }) => Spec.Name !== 'skep-edge-config') ?? [];
     expect([unreadyRouteOf(await settle(moved)), targets(), restarts()]).toEqual([undefined, ['shop_web:81'], []]);
   });
+
+  it("does not return a held stack to the routes of the proxy's last restart, or switch one that waits", async () => {
+    const { lists, settle, targets } = await aServingSwarm({ routes: [SHOP, WWW] });
+    const served = [
+      { ...SHOP, port: 81 },
+      { ...SHOP, path: '/api', port: 82 },
+    ];
+    await settle({ routes: [...served, WWW] });
+    const held = { routes: [...served, { ...WWW, port: 83 }].map((route) => ({ ...route, isFrozen: true as const })) };
+    await settle(held);
+    lists.services = lists.services?.filter(({ Spec }) => Spec.Name !== 'skep-edge-config') ?? [];
+    await settle(held);
+    expect(targets().sort()).toEqual(['shop_web:80', 'shop_web:81', 'shop_web:82']);
+  });
 });
 
 describe('a configuration that Caddy rejects', () => {
