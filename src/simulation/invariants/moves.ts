@@ -55,6 +55,8 @@ function dataLossOf(
   const isWriting = swarm.tasks.some(
     ({ service: serviceId, state, node }) =>
       state === 'running' &&
+      // A node that leaves the swarm ends its containers, but the managers list their tasks until it is down.
+      machines.some(({ membership }) => membership?.node === node) &&
       ((serviceId === service.id && !follows) ||
         (users.includes(serviceId) && sourceMachines.some(({ membership }) => membership?.node === node))),
   );
