@@ -147,7 +147,7 @@ export async function draftDeployment(
   const isRebuilt = earlyChoice !== null && !source;
   const loaded = await loadProject(request, project, { absent, isRebuilt, loader }, caller);
   // Nobody commits a job's copy, and a copied preview would push the settings of its unmerged branch.
-  const isPreview = () => caller.env.SKEP_PIPELINE === 'true' && isSecondStackOn(controller, name, originOf());
+  const isPreview = () => caller.env.SKEP_PIPELINE === 'true' && isSecondStackOn(controller, name, originOf(), local);
   const getsField = isEligible && (loaded.builds.targets.length > 0 || isPreview());
   const spec = earlyChoice ?? (getsField ? await choose() : null);
   if (!spec) assertNoVariables(request, project, located, controller);

@@ -77,7 +77,8 @@ export async function chooseSpec(
   if (git) return chooseBranchSpec(local, remote, stack, controller, paths, caller);
 
   const { pushed } = set;
-  const isSecond = isSecondStackOn(controller, stack, project);
+  const isPipeline = caller.env.SKEP_PIPELINE === 'true';
+  const isSecond = isSecondStackOn(controller, stack, project, isPipeline ? local : null);
   const unsent = keepsImages ? setImagesOf(local, stack, controller) : [];
   const scope = {
     stack,
@@ -85,7 +86,6 @@ export async function chooseSpec(
     undoes: async (commit: string) => isReplacing || undoesCommit(commit, controller.releaseOf(stack), source, caller),
     hasImages: unsent.length > 0,
   };
-  const isPipeline = caller.env.SKEP_PIPELINE === 'true';
   const isBranchJob = isPipeline && scope.isOnlyEntry;
   const merge = { ...(await mergeForRelease({ local, remote, pushed }, scope, paths, caller)), isBranchJob };
   await assertNoConflict(merge, paths);
@@ -116,9 +116,19 @@ export async function chooseSpec(
   };
 }
 
-/** Whether the controller has another released stack of this project, and this one lacks the project's name. */
-export function isSecondStackOn({ located, set }: ControllerFiles, stack: string, project: ProjectOrigin): boolean {
+/**
+ * Whether the controller has another released stack of this project, and this one lacks the project's name.
+ * @param jobSpec the spec of a pipeline's checkout. A stack that it does not list needs no other one, because production
+ * may run on another cluster, or may have been released before the repository was renamed
+ */
+export function isSecondStackOn(
+  { located, set }: ControllerFiles,
+  stack: string,
+  project: ProjectOrigin,
+  jobSpec: LocatedSpec | null,
+): boolean {
   if (stack === project.name || !located || !set?.pushed) return false;
+  if (jobSpec && !entryIn(jobSpec, stack)) return true;
   return isSecondStack(stack, project, releaseHeadsIn(set.pushed.files, located));
 }
 
