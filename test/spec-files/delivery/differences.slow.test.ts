@@ -203,6 +203,17 @@ describe('the advice for a checkout that differs', () => {
     ]);
   });
 
+  it('is a reverted copy for an image that an abandoned branch has set, which no release takes out', async () => {
+    const { controller } = await aShop();
+    const laptop = controller.clone('shop');
+    laptop.write('demo.yaml', laptop.text().replace(/^( *)- name: shop\n/m, '$&$1  built: {web: "acme/web:9"}\n'));
+    laptop.commit();
+    await laptop.push();
+    const main = controller.clone('shop');
+    await copyRevertAndPush(main);
+    expect([controller.file('demo.yaml'), await main.differences()]).toEqual([main.text(), '']);
+  });
+
   it("takes one line for another repository's settings, and its copy leaves a preview alone", async () => {
     const { controller, shop, blog } = await threeProjects();
     const preview = controller.clone('shop');

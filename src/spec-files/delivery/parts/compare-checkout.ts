@@ -13,7 +13,7 @@ import { withKeptFiles, withoutFilesOf } from './merge-files.ts';
 import { type Decision, mergeForPush, type SpecMerge } from './merge-spec.ts';
 import { originsIn } from './origins.ts';
 import { ownershipOf, releaseHeadsIn } from './ownership.ts';
-import { partsOf, stackOf } from './spec-parts.ts';
+import { choicesOf, partsOf, stackOf, versionOf } from './spec-parts.ts';
 
 /** How a checkout's spec and files differ from the controller's, and what resolves each difference. It sends nothing. */
 
@@ -88,7 +88,9 @@ function remedyOf(
   if (isUnlisted && verdict === 'outdated') return 'unlisted';
   const isOwnRelease =
     stack !== null && owner !== 'other' && [local, remote].every((one) => isReleased(entryIn(one, stack)));
-  if (isOwnRelease && origin.commit !== null) return 'replace';
+  // A release leaves an entry alone that differs only in its images.
+  const hasOtherChoices = choicesOf(versionOf(partsOf(local), part)) !== choicesOf(origin.version);
+  if (isOwnRelease && hasOtherChoices && origin.commit !== null) return 'replace';
   return (stack === null ? sender : owner) === 'other' ? 'takeOther' : 'take';
 }
 
