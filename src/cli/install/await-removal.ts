@@ -27,6 +27,8 @@ interface Removal {
   readonly sent: LocatedSpec;
   /** A status from before the stack's first release has the same spec, so only this shows that a status is current. */
   readonly push: Push;
+  /** The controller had stopped managing the stack before this command. A later `deletionPolicy` does not remove such a stack. */
+  readonly wasRetained: boolean;
 }
 
 /** Takes the step that `deletionPolicy` leaves to an operator, and resolves once the status shows no service of the stack. */
@@ -43,7 +45,8 @@ export async function awaitRemoval(removal: Removal, access: RemovalAccess, path
   }
 }
 
-async function follow({ stack, sent, push }: Removal, access: RemovalAccess, paths: Paths, context: CliContext) {
+async function follow(removal: Removal, access: RemovalAccess, paths: Paths, context: CliContext) {
+  const { stack, sent, push, wasRetained } = removal;
   const { clock, signal } = context;
   const cluster = sent.document.name ?? '';
   const deadline = clock.monotonic() + TIMEOUT_MS;
@@ -72,8 +75,9 @@ async function follow({ stack, sent, push }: Removal, access: RemovalAccess, pat
     if (paused) throw new CliError(`The cluster is paused: ${paused.release}`);
     if (!isSeen()) return 'the controller has not accepted the new spec yet';
     const isHeld = reported?.change === change;
+    const staysRunning = wasRetained || spec?.spec.deletionPolicy === 'Retain';
     // `docker stack rm` fails while the proxy is on the stack's network.
-    const isRetained = !reported && !hasRoutes && services.length > 0 && spec?.spec.deletionPolicy === 'Retain';
+    const isRetained = !reported && !hasRoutes && services.length > 0 && staysRunning;
     if (!hasActed && (isHeld || isRetained)) {
       await readSpecAgain();
       await (isHeld ? access.confirm(change) : access.removeServices(stack));

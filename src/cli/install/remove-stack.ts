@@ -68,7 +68,8 @@ export async function removeStack(
         context,
         printable(`Warning: delete the entry from ${local.file.shown} yourself, because other lines use its anchor.`),
       );
-    if (isManaged) await awaitRemoval({ stack, sent, push }, access, paths, context);
+    const wasRetained = removal.next === removal.remote && !isReported && services.length > 0;
+    if (isManaged) await awaitRemoval({ stack, sent, push, wasRetained }, access, paths, context);
     const lines = [`${cluster}: removed stack ${stack}.`, ...describeLeftovers(cluster, removal)];
     print(context, lines.map(printable));
     return EXIT.success;
