@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { SKEP } from '../../model/commands.ts';
 import { describeImage, type ImageLabels, imageLabelsOf, shortCommit } from '../../model/image-names.ts';
+import { isReleased } from '../../model/stack-source.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { MANIFEST } from '../../operations/deploy/project-copy.ts';
 import { unsentImagesOf } from '../../operations/deploy/release/entry-images.ts';
@@ -14,6 +15,7 @@ import {
 import { describeUsers } from '../../operations/deploy/release/variable-users.ts';
 import { describeKeptParts } from '../../spec-files/delivery/parts/explain-merge.ts';
 import { partsOf, stackOf } from '../../spec-files/delivery/parts/spec-parts.ts';
+import { entryIn } from '../../spec-files/delivery/releases.ts';
 
 /** What `skep deploy` says about a stack whose controller keeps its release. It never shows a secret's value. */
 
@@ -76,8 +78,10 @@ export function describeUnsentParts({ release, project }: DeployPlan): readonly 
   const { merge, keptFiles: files } = release?.spec ?? {};
   if (!merge) return [];
   // Each preview has an entry that is in no file.
+  const mayBePreview = (part: string): boolean =>
+    !partsOf(merge.local).has(part) && isReleased(entryIn(merge.remote, stackOf(part) ?? ''));
   const decisions = merge.decisions.filter(
-    ({ part, outcome }) => outcome !== 'keep' || stackOf(part) === null || partsOf(merge.local).has(part),
+    ({ part, verdict }) => verdict !== 'trimmed' && !(verdict === 'outdated' && mayBePreview(part)),
   );
   return describeKeptParts({ ...merge, decisions }, { stack: project.name, files });
 }

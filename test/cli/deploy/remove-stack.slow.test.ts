@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { SKEP } from '../../../src/model/commands.ts';
 import { runAdvice } from '../../support/run-advice.ts';
 import { specOf } from '../support/compose-project.ts';
-import { aReleasedTeam, composeWith, DEVELOPMENT_ENV, PRODUCTION_ENV, type Team } from '../support/team.ts';
+import { aReleasedTeam, aTeam, composeWith, DEVELOPMENT_ENV, PRODUCTION_ENV, type Team } from '../support/team.ts';
 
 const SPEC = 'clusters/demo.yaml';
 const DB = '  db: {image: "postgres:17", volumes: ["pg:/var/lib/postgresql/data"]}\nvolumes: {pg: {}}\n';
@@ -124,6 +124,20 @@ describe('skep push --remove-stack', () => {
     expect([code, entriesOf(team), servicesOf(team)], output).toEqual([1, ['shop'], ['shop_web', 'staging_web']]);
     await runAdvice(output, SKEP.pushWithoutStack('demo', 'staging'), () => team.runner().removeStack('staging'));
     expect(servicesOf(team)).toEqual(['shop_web']);
+  });
+
+  it('removes a stack that was retained before deletionPolicy changed', async () => {
+    const team = await withStaging('Retain');
+    const { ana } = team;
+    const retained = ana.git('show', `HEAD~:${SPEC}`);
+    for (const text of [retained, retained.replace('Retain', 'Confirm')]) {
+      await ana.commit('Edit the spec', { [SPEC]: `${text}\n` });
+      await ana.push();
+      await team.reconcile(3);
+    }
+    expect(servicesOf(team)).toContain('staging_web');
+    const { code, output } = await ana.removeStack('staging');
+    expect([code, servicesOf(team)], output).toEqual([0, ['shop_web']]);
   });
 
   it("removes retained services only after the proxy has dropped their routes, because it uses the stack's network", async () => {
@@ -252,6 +266,18 @@ describe('the recipe for previews', () => {
     expect(team.specText()).not.toContain('7m');
   });
 
+  it.each([
+    ['builds', composeWith(1, DB)],
+    ['builds nothing', `name: shop\nservices:\n  web: {image: "acme/shop:1", env_file: .env}\n${DB}`],
+  ])("sends no setting to a cluster that lacks the project's other stacks, for a preview that %s", async (_, text) => {
+    const spec = `${specOf('demo')}  https: {acme: {email: ana@shop.test}}\n`;
+    const team = await aTeam({ [SPEC]: spec });
+    const changes = { 'compose.yaml': text, [SPEC]: `${spec}  alerts: {delay: 7m}\n` };
+    for (const code of [1, 2]) await job(team, 'release', 1, code, changes);
+    expect(team.spec().spec.stacks).toMatchObject([{ name: 'shop-pr-1', released: true }]);
+    expect(team.specText()).not.toContain('7m');
+  });
+
   it.each(['shop', 'shop-pr-', ''])('refuses the name "%s"', (STACK) => {
     const env = { PATH: process.env.PATH, CLUSTER: 'demo', STACK, SKEP: 'echo' };
     expect(spawnSync('sh', [manifest('preview.sh'), 'remove'], { env, encoding: 'utf8' })).toMatchObject({
@@ -294,6 +320,26 @@ describe("main's job after an abandoned branch", () => {
     expect(output).toMatch(/stacks.shop.routes: .*port: 3000.* → .*port: 8080/);
     expect(output.match(/^::warning .*/gm)).toEqual([
       expect.stringMatching(/keeps its alerts \(sent by ana.*skep status demo$/),
+    ]);
+  });
+
+  it('annotates a stack that only the branch has, and one that was removed without a commit', async () => {
+    const team = await aReleasedTeam();
+    const { ana } = team;
+    await ana.deploy({ name: 'staging' });
+    await ana.commit('Add staging');
+    ana.git('push');
+    ana.git('checkout', '-b', 'trial');
+    await ana.commit('Add monitoring', {
+      [SPEC]: ana.read(SPEC).replace(/^ *stacks:\n/m, '$&    - {name: mon, compose: [mon.yaml], format: Compose}\n'),
+      'clusters/mon.yaml': 'services: {web: {image: "mon:1"}}\n',
+    });
+    await ana.push();
+    await ana.removeStack('staging');
+    const { output } = await team.runner().deploy({ env: { SKEP_PIPELINE: 'true', GITHUB_ACTIONS: 'true' } });
+    expect(output.match(/^::warning .*/gm)).toEqual([
+      expect.stringContaining('keeps its stacks.mon (sent by ana'),
+      expect.stringContaining("stacks.staging (the controller's was removed by"),
     ]);
   });
 });

@@ -16,12 +16,17 @@ const namesOf = (decisions: readonly Decision[]): string => decisions.map(({ par
 /** A part, or a file by its path in the specs directory, with the origin of the controller's version. */
 export type Sent = Pick<Decision, 'part' | 'origin'>;
 
-export const withSenders = (all: readonly Sent[], label = 'sent by'): string =>
-  all.map(({ part, origin: { by, at } }) => `${part} (${label} ${by}, ${dayAndTime(at)})`).join(', ');
+export const withSenders = (all: readonly Sent[], subject = ''): string =>
+  all
+    .map(({ part, origin: { version, earlier, by, at } }) => {
+      const verb = version === ABSENT && earlier.length > 0 ? 'removed' : 'sent';
+      return `${part} (${subject}${verb} by ${by}, ${dayAndTime(at)})`;
+    })
+    .join(', ');
 
 const mergeFirst = ({ document }: LocatedSpec): string =>
   `Once that is merged, run on the default branch for the next step: ${SKEP.status(document.name ?? '')}`;
-const SENT_LABEL = "the controller's was sent by";
+const OF_CONTROLLER = "the controller's was ";
 
 export interface KeptFiles {
   /** The files that still differ after a release, with their senders. */
@@ -56,9 +61,9 @@ export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files 
       !isInScope && verdict === 'outdated' && owner !== 'other' && partsOf(local).has(part),
   );
   const unsent = [
-    ...behind.map((one) => withSenders([one], SENT_LABEL)),
+    ...behind.map((one) => withSenders([one], OF_CONTROLLER)),
     ...(files?.differing ?? []).map((one) =>
-      one.origin.version === ABSENT ? `${one.part} (the controller lacks it)` : withSenders([one], SENT_LABEL),
+      one.origin.version === ABSENT ? `${one.part} (the controller lacks it)` : withSenders([one], OF_CONTROLLER),
     ),
   ];
   const seeStatus = `For the next steps, run in a clone: ${SKEP.status(cluster)}`;
