@@ -312,7 +312,7 @@ configs: {site: {file: site.conf}, own: {file: own.conf}}
     shop.commit();
     await shop.push();
     write('A=2\n');
-    expect((await shop.differences()).match(/stacks\/mon\/\S+/g)).toEqual([
+    expect((await shop.differences()).match(/stacks\/mon\/\S+/g)?.sort()).toEqual([
       'stacks/mon/site.conf',
       'stacks/mon/tag.env',
     ]);
