@@ -112,7 +112,7 @@ async function applyByRestart(state: ProxyState, routes: readonly PlannedRoute[]
   let needed = reasonsWithoutReload(state, served, configChangesOf(state, served, deps, deps.clock.now()));
   const boot = hadVolume ? bootConfigOf(state) : undefined;
   const keepsFiles = boot !== undefined && !(deps.proxyFailure && deps.exitsAtStart);
-  if (boot) needed = networkReasonsOf(state, wantedRoutesOf(state, routes));
+  if (boot) needed = networkReasonsOf(state, wantedRoutesOf(state, routes), routes);
   // The loader is no guide here, because Docker rolls back each of its updates while the proxy is down.
   if (boot && !keepsFiles) {
     const { stored } = await prepareConfig(state, served, reloadWith(imageNameOf(state)), deps);
@@ -165,7 +165,7 @@ async function applyThroughLoader(
     return loader.Spec.Labels?.[LABEL.proxy] === RETRY_LABEL ? { state: 'retrying' } : UPDATING;
   const current = readCaddyConfig(currentConfigOf(state)?.data);
   const wanted = [...current.routes.values(), ...wantedRoutesOf(state, routes)];
-  const { texts, isEdit } = networkReasonsOf(state, wanted);
+  const { texts, isEdit } = networkReasonsOf(state, wanted, routes);
   // The pauses of an update and the image's pin depend on the topology too.
   const hasGrown = delivery.isConfirmed && current.drains && !readCaddyConfig(bootConfigOf(state)?.data).drains;
   const needed = { texts: hasGrown ? [...texts, GROWTH] : texts, isEdit };

@@ -1,4 +1,4 @@
-import { PROXY_SERVICE } from '../../model/sites/route.ts';
+import { PROXY_SERVICE, type Route } from '../../model/sites/route.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import type { CaddyRoute } from './caddy-config.ts';
 import type { ConfigChange } from './config-changes.ts';
@@ -30,14 +30,28 @@ export function reasonsWithoutReload(
   };
 }
 
-/** For a proxy that must reach these routes. Docker replaces a task for any change of its networks. */
-export function networkReasonsOf(state: ProxyState, routes: readonly CaddyRoute[]): RestartReasons {
+/** The networks of the stacks that have a frozen route, which may need any of them once its release runs. */
+const unsettledNetworksOf = (state: ProxyState, declared: readonly Route[]): readonly ProxyApiNetwork[] =>
+  state.services
+    .filter(({ Spec }) => declared.some(({ stack, isFrozen }) => isFrozen && stack === Spec.Labels?.[STACK_LABEL]))
+    .flatMap(({ Spec }) => networksOf(state, Spec.Name) ?? []);
+
+/**
+ * For a proxy that must reach these routes. Docker replaces a task for any change of its networks.
+ * @param declared the spec's routes. The proxy does not restart to leave a network that it may have to join again
+ */
+export function networkReasonsOf(
+  state: ProxyState,
+  routes: readonly CaddyRoute[],
+  declared: readonly Route[] = [],
+): RestartReasons {
   const attached = networksOf(state, PROXY_SERVICE) ?? [];
   const reachable = routes.map((route) => upstreamNetworksOf(state, route)).filter(({ length }) => length > 0);
+  const needed = [ownNetworkOf(state), ...reachable.flat(), ...unsettledNetworksOf(state, declared)];
   // A network that the proxy no longer needs cannot be removed with its stack.
   const hasOtherNetworks =
     reachable.some((networks) => !networks.some((network) => attached.includes(network))) ||
-    attached.some((network) => network !== ownNetworkOf(state) && !reachable.flat().includes(network));
+    attached.some((network) => !needed.includes(network));
   if (!hasOtherNetworks) return { texts: closesPorts(attached) ? [CLOSED_PORTS] : [], isEdit: false };
   const [before, after] = [stacksOf(attached), stacksOf(networksFor(state, routes))];
   const ofStacks = [

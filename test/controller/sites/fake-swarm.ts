@@ -10,6 +10,7 @@ import { createProxyStore, type ProxyApiNetwork } from '../../../src/controller/
 import { type RouteSyncResult, type SyncDeps, syncRoutes } from '../../../src/controller/sites/sync-routes.ts';
 import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
+import { STACK_LABEL } from '../../../src/model/stack.ts';
 
 export const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
 
@@ -56,7 +57,8 @@ const UNHEALTHY_MS = 67_000;
 
 /** A swarm's services, configs and secrets in memory, and an authority. A pass knows only the result of the last one. */
 export function aSwarm(...hosts: string[]) {
-  const web = { ID: 'web', Spec: { Name: 'shop_web', TaskTemplate: { Networks: [{ Target: 'net' }] } } };
+  const Labels = { [STACK_LABEL]: 'shop' };
+  const web = { ID: 'web', Spec: { Name: 'shop_web', Labels, TaskTemplate: { Networks: [{ Target: 'net' }] } } };
   const lists: Record<string, Resource[]> = { services: [web], configs: [], secrets: [] };
   const world = {
     now: Date.UTC(2026, 0, 1),

@@ -5,6 +5,7 @@ import { parseCertificate } from '../../../src/controller/sites/certificates.ts'
 import { RESTART_TIMING } from '../../../src/controller/sites/proxy-service.ts';
 import { downSinceOf, exitsAtStart, interruptedServicesOf } from '../../../src/controller/sites/swarm-facts.ts';
 import { unreadyRouteOf } from '../../../src/model/sites/route.ts';
+import { STACK_LABEL } from '../../../src/model/stack.ts';
 import { aService, aSwarm as aSwarmView } from '../../support/planner/builders.ts';
 import { aSwarm, DAY, HOUR, issue, MINUTE } from './fake-swarm.ts';
 
@@ -22,12 +23,19 @@ async function aServingSwarm(first: Settings = {}) {
   await swarm.run(6 * MINUTE, MINUTE, first);
   swarm.events.length = 0;
   function addService(name: string, network: string): void {
-    swarm.networks.push({ Id: network, Labels: { 'com.docker.stack.namespace': network } });
-    swarm.lists.services?.push({ ID: name, Spec: { Name: name, TaskTemplate: { Networks: [{ Target: network }] } } });
+    if (swarm.networks.every(({ Id }) => Id !== network))
+      swarm.networks.push({ Id: network, Labels: { [STACK_LABEL]: network } });
+    const Labels = { [STACK_LABEL]: name.split('_')[0] };
+    const TaskTemplate = { Networks: [{ Target: network }] };
+    swarm.lists.services?.push({ ID: name, Spec: { Name: name, Labels, TaskTemplate } });
+  }
+  function removeService(name: string): void {
+    swarm.lists.services = swarm.lists.services?.filter(({ Spec }) => Spec.Name !== name) ?? [];
   }
   return {
     ...swarm,
     addService,
+    removeService,
     settle: (more: Settings = {}) => swarm.run(5 * STEP, STEP, more),
     targets: () => [...swarm.served().routes.values()].map(targetOf),
     attached: () => swarm.proxy().TaskTemplate.Networks.map(({ Target }) => Target),
@@ -120,6 +128,43 @@ describe('a change of networks', () => {
       steps.add(`${targets()} from ${attached()}`);
     }
     expect([...steps]).toEqual(['shop_web:80 from front,net', 'shop_app:80 from front,net', 'shop_app:80 from front']);
+  });
+
+  const APP = { ...SHOP, service: 'shop_app' };
+  const frozen = (route: typeof SHOP) => ({ routes: [{ ...route, isFrozen: true as const }] });
+
+  it("is not undone each time that a route's new service crashes", async () => {
+    const { addService, pass, settle, restarts, attached } = await aServingSwarm();
+    addService('shop_app', 'front');
+    await pass({ routes: [APP] });
+    await settle(frozen(APP));
+    expect([restarts().length, attached()]).toEqual([1, ['front', 'net']]);
+    await settle({ routes: [APP] });
+    expect([restarts().length, attached()]).toEqual([2, ['front']]);
+  });
+
+  it("does not happen if a route's old service is removed before the route has switched", async () => {
+    const { addService, removeService, settle, restarts, targets } = await aServingSwarm();
+    addService('shop_app', 'net');
+    removeService('shop_web');
+    await settle(frozen(APP));
+    await settle({ routes: [APP] });
+    expect([restarts(), targets()]).toEqual([[], ['shop_app:80']]);
+  });
+
+  it("does not happen if an application's only route is replaced by one whose service does not exist yet", async () => {
+    const { addService, settle, restarts } = await aServingSwarm();
+    const renamed = { ...APP, host: 'app.test' };
+    await settle(frozen(renamed));
+    addService('shop_app', 'net');
+    expect([unreadyRouteOf(await settle({ routes: [renamed] })), restarts()]).toEqual([undefined, []]);
+  });
+
+  it('frees the network of a stack whose services were all removed, although its route remains', async () => {
+    const { removeService, settle, attached } = await aServingSwarm();
+    removeService('shop_web');
+    await settle(frozen(SHOP));
+    expect(attached()).toEqual([]);
   });
 });
 
