@@ -36,7 +36,7 @@ import type { PassTimes, SyncDeps } from './sync-routes.ts';
  */
 export interface Routes {
   /**
-   * A removed route stays Pending until the proxy no longer serves it.
+   * A removed route stays Pending until the proxy no longer serves it, and has left its network.
    * @param previous the routes in the last status, which hold until a new controller has finished a pass
    * @param swarm null if it could not be observed
    */
@@ -81,7 +81,7 @@ type PassInputs = Pick<
 
 interface ClusterRoutes {
   statuses: readonly RouteStatus[];
-  /** The names of the routes that the proxy may serve. Omitted if that is unknown. */
+  /** See `RouteSyncResult`. */
   served?: readonly string[] | undefined;
   times?: PassTimes | undefined;
   /** The routes of the spec in that pass. */
@@ -111,7 +111,7 @@ const FAILURES_UNTIL_REPORTED = 3;
 /** Docker shows a task that crashes at its start as running for a moment. */
 const MIN_UPTIME_MS = 3_000;
 const ENGINE_TIMEOUT_MS = 60_000;
-const REMOVING = 'it was removed, and the proxy still serves it';
+const REMOVING = 'it was removed, and the proxy is still being updated';
 
 const settingsOf = ({ spec }: RoutesRef['spec']): string => canonicalJson(spec.https ?? null);
 

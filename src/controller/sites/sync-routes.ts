@@ -1,7 +1,14 @@
 import { mapLimit } from '../../base/concurrency.ts';
 import type { Result } from '../../base/result.ts';
 import { type AcmeSettings, LETS_ENCRYPT } from '../../model/cluster-spec/routes-schema.ts';
-import { PROXY_SERVICE, pendingStatusOf, type Route, type RouteStatus, statusAmong } from '../../model/sites/route.ts';
+import {
+  PROXY_SERVICE,
+  pendingStatusOf,
+  type Route,
+  type RouteStatus,
+  routeNameOf,
+  statusAmong,
+} from '../../model/sites/route.ts';
 import { type ApplyDeps, applyProxy } from './apply-proxy.ts';
 import { onePerHost, readCaddyConfig } from './caddy-config.ts';
 import { generateKey, parseCertificate, thumbprintOf } from './certificates.ts';
@@ -57,7 +64,7 @@ export interface RouteSyncResult {
   readonly routes: readonly RouteStatus[];
   /** The hosts whose order had to wait for the proxy, so that this pass learned nothing about their problems. */
   readonly postponed?: readonly string[];
-  /** The names of the routes that the proxy may serve on some node, including removed ones. Omitted if that is unknown. */
+  /** The names of the routes that the proxy may serve, or for which it may be on a network. Omitted until it has settled. */
   readonly served?: readonly string[] | undefined;
   readonly times?: PassTimes;
   /** When the next pass has something to do, in ms since the epoch. */
@@ -110,17 +117,20 @@ async function updateProxy(
   deps: SyncDeps,
 ): Promise<RouteSyncResult> {
   const { cluster, clock, previous, postponedSince = clock.monotonic() } = deps;
-  const delivery = deliveryOf(state, deps, clock.monotonic());
+  const proxy = proxyOf(state);
+  // A loader cannot run on a node that a conversion has yet to reach, so its time starts when the update ends.
+  const isRestarting = proxy !== undefined && isUpdating(proxy, clock.now());
+  const delivery = deliveryOf(state, isRestarting ? { ...deps, laggingSince: new Map() } : deps, clock.monotonic());
   const mayBeRedirected = routes.some(({ delay }) => delay?.mayBeRedirected);
   const isHolding = clock.monotonic() - postponedSince < MAX_POSTPONEMENT_MS && mayHoldRequests(state, deps);
   const planned = delivery && !loaderOf(state) ? withServedTargets(routes, previous) : routes;
   const progress = await applyProxy(state, planned, delivery, { ...deps, thumbprint, mayBeRedirected, isHolding });
   const now = clock.now();
   const times = { laggingSince: delivery?.laggingSince, ...(progress.state === 'postponed' && { postponedSince }) };
-  const served = isDelivering(state, delivery, now)
-    ? undefined
-    : runningRoutesOf(state, now).flatMap((running) => [...running.keys()]);
-  const proxy = proxyOf(state);
+  const served =
+    progress.state === 'settled'
+      ? [...runningRoutesOf(state, now).flatMap((running) => [...running.keys()]), ...routes.map(routeNameOf)]
+      : undefined;
   // During an update, the failure may be that of the version that is being replaced.
   const isBroken = progress.state !== 'updating' && (!deps.isProxyUp || (proxy && isPaused(proxy)));
   if (isBroken && deps.proxyFailure !== undefined) {

@@ -515,6 +515,23 @@ describe('a proxy of skep 0.12', () => {
     expect([...booted().routes.keys()]).toEqual(['shop.test']);
   });
 
+  it('gives the last node of a slow conversion the full time to start its loader', async () => {
+    const { pass, run, settle, world, members, serviceNamed } = await aServingSwarm(old);
+    const change = { routes: [SHOP, WWW] };
+    const StartedAt = new Date(world.now).toISOString();
+    const setUpdate = (State: string) =>
+      Object.assign(serviceNamed('skep-edge') ?? {}, { UpdateStatus: { State, StartedAt } });
+    Object.assign(members[1], { hasOldProxy: true, canStartLoader: false });
+    await pass(change);
+    setUpdate('updating');
+    expect((await run(8 * STEP, STEP, change))[0]?.outdatedNodes).toBeUndefined();
+    members[1].hasOldProxy = false;
+    setUpdate('completed');
+    expect(unreadyRouteOf((await pass(change)).routes)?.hasFailed).toBe(false);
+    await settle(change);
+    expect(unreadyRouteOf(await settle(change))?.hasFailed).toBe(true);
+  });
+
   it('gets no loader during the probation of the upgrade', async () => {
     const { settle, loader, restarts, proxy } = await aServingSwarm(old);
     await settle({ ...old, routes: [SHOP, WWW] });

@@ -71,6 +71,26 @@ describe('a removed route', () => {
     expect([await removed(), await removed()]).toEqual(['Pending', undefined]);
   });
 
+  // Then `skep push --remove-stack` runs `docker stack rm`, which fails while a task of the proxy is on the stack's network.
+  it.each([
+    ['was served', {}],
+    ['never had a certificate', { certificate: 'missing.pem' }],
+  ])('that %s stays in the status until the proxy has left its network on every node', async (_, fields) => {
+    const { reconcile, run, deps, networks, lists, serviceNamed, restarts, world } = await aController('a.test');
+    networks.push({ Id: 'front' });
+    lists.services?.push({ ID: 'app', Spec: { Name: 'shop_app', TaskTemplate: { Networks: [{ Target: 'front' }] } } });
+    const other = { ...to('b.test'), service: 'app', ...fields };
+    await run(5 * MINUTE, MINUTE, { routes: [...deps.routes, { ...other, stack: 'shop', service: 'shop_app' }] });
+    for (const _ of [1, 2, 3]) await reconcile([to('a.test'), other]);
+    const removed = async () => (await reconcile([to('a.test')])).find(({ host }) => host === 'b.test')?.state;
+    for (let count = 0; count < 5 && restarts().length < 2; count += 1) expect(await removed()).toBe('Pending');
+    const update = { State: 'updating', StartedAt: new Date(world.now).toISOString() };
+    Object.assign(serviceNamed('skep-edge') ?? {}, { UpdateStatus: update });
+    expect([restarts().length, await removed(), await removed()]).toEqual([2, 'Pending', 'Pending']);
+    update.State = 'completed';
+    expect([await removed(), await removed()]).toEqual(['Pending', undefined]);
+  });
+
   it('that was the last one delays the wait until the proxy is gone', async () => {
     const { reconcile } = await aController('a.test');
     expect([await reconcile([]), await reconcile([])]).toMatchObject([[{ state: 'Pending' }], []]);
