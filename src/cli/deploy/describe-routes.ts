@@ -71,9 +71,10 @@ export function describeRouteChanges(plan: DeployPlan): readonly string[] {
   const before = controllerSpecBefore(plan);
   function networksOf(service: string): string | undefined {
     const key = composeKeyOf(service, stack.name);
-    const networks =
-      key === service ? undefined : (networksIn(rendered, stack.name, key) ?? networksIn(previous, stack.name, key));
-    return networks?.join();
+    if (key === service) return undefined;
+    // The proxy follows a new route before the release has moved its service to other networks.
+    const versions = [previous, rendered].flatMap((version) => networksIn(version, stack.name, key)?.join() ?? []);
+    return [...new Set(versions)].join(' → ') || undefined;
   }
   const facts = { services: observedServices(status), networksOf };
   const lines = describeProxyChange(spec, before, facts);

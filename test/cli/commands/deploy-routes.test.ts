@@ -48,6 +48,18 @@ describe('the routes of skep deploy', () => {
     expect((await run()).output).toContain(RESTART);
   });
 
+  it("announce a restart for a new route whose service reaches the proxy's network only with this release", async () => {
+    const { run, put } = await aRoutedProject();
+    const apiOn = (networks: string) =>
+      put('My.Shop', {
+        'compose.override.yaml': `services: {web: {networks: [default, back]}, api: {image: api, networks: [${networks}]}}\nnetworks: {back: {internal: true}}`,
+      });
+    await apiOn('back');
+    await run();
+    await apiOn('default, back');
+    expect((await run('--route', 'api.test=api:3000')).output).toContain('must join or leave a network for myshop_api');
+  });
+
   it("are refused beside a mount of the proxy's volume", async () => {
     const { run, put } = await aRoutedProject();
     const override = 'services: {spy: {image: spy, volumes: ["edge:/edge:ro"]}}\nvolumes: {edge: {name: skep-edge}}';
