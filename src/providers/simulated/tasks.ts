@@ -143,8 +143,8 @@ function exit(service: WorldService, task: WorldTask, code: number): void {
 }
 
 /**
- * Creates a task for an empty slot. Retains the last terminated predecessor as history, and the failed tasks of a
- * compose service within Docker's limit.
+ * Creates a task for an empty slot. Retains the last terminated predecessor as history. Within Docker's limit, a compose
+ * service also retains its failed tasks, and those whose containers mounted data, because they may show an overlap.
  * @param slotTasks the slot's tasks
  */
 function fillSlot(
@@ -159,7 +159,9 @@ function fillSlot(
   const restartCount = last && matchesServiceSpec(last, service) ? last.restarts + 1 : 0;
   // An update replaces terminated tasks, unless it is paused.
   if (last && (restartCount > 0 || service.paused) && !shouldRestartTask(service, last.restarts + 1)) return;
-  const history = slotTasks.slice(1 - TASK_HISTORY_LIMIT).filter(({ state }) => service.stack && state === 'failed');
+  const history = slotTasks
+    .slice(1 - TASK_HISTORY_LIMIT)
+    .filter(({ state, exitedAt }) => service.stack && (state === 'failed' || exitedAt !== undefined));
   const terminated = slotTasks
     .filter((task) => task.state !== 'running')
     .slice(0, -1)
