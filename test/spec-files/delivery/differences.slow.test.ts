@@ -55,6 +55,33 @@ describe('a release', () => {
     expect([controller.versions().engine, controller.versions().metadata]).toEqual([undefined, 0]);
   });
 
+  it.each(['with skep 0.11', 'before it had a remote'])(
+    'does not undo a setting with the revert of its copy, if another repository sent it %s',
+    async (when) => {
+      const isOlder = when === 'with skep 0.11';
+      const controller = aSharedController();
+      const shop = controller.repository('shop', { shop: 1 }, isOlder);
+      await shop.push();
+      await shop.release();
+      const blog = controller.repository('blog', { blog: 1 });
+      await blog.release();
+      shop.commit({ engine: 2, blog: 1 });
+      await (isOlder ? shop.publishAs011('shop') : shop.release());
+      if (!isOlder) shop.git('remote', 'add', 'origin', `file://${shop.directory}`);
+      await shop.release();
+      blog.commit({ engine: 2 });
+      blog.git('revert', '--no-edit', 'HEAD');
+      expect([await controller.job('blog').release(), controller.versions().engine]).toEqual([
+        note(/not change engine/),
+        2,
+      ]);
+      // The shop's history has the commit that sent it.
+      shop.commit({ engine: undefined });
+      await controller.job('shop').release();
+      expect(controller.versions().engine).toBeUndefined();
+    },
+  );
+
   it('does not repeat a reverted setting because its copy is committed late', async () => {
     const { controller, shop, blog } = await threeProjects();
     for (const engine of [2, 1]) {

@@ -160,8 +160,9 @@ export async function createJudge(
     return last?.isSent === true && last.version === origin.version && last.at >= origin.at;
   }
 
-  async function hasEntryOf(relation: Relation, parts: readonly string[]): Promise<boolean> {
-    for (const part of parts) if ((await ownerOf(part, originOf(part))) === relation) return true;
+  async function hasEntryOf(...relations: readonly Relation[]): Promise<boolean> {
+    for (const part of partsOf(remote).keys())
+      if (stackOf(part) !== null && relations.includes(await ownerOf(part, originOf(part)))) return true;
     return false;
   }
 
@@ -177,10 +178,9 @@ export async function createJudge(
     }
     if (mine !== ABSENT && !origin.earlier.includes(mine)) return null;
     if (isEntry) return owner === 'other' && sender === 'other' ? 'undoesOther' : null;
-    // A sender without a remote is another repository if a stack of unknown origin suggests one.
-    const entries = [...partsOf(remote).keys()].filter((one) => stackOf(one) !== null);
+    // An unknown sender may be another repository, unless all entries are this one's.
     const isOther =
-      sender === 'other' || (sender === 'unknown' && !hasSent(facts) && (await hasEntryOf('unknown', entries)));
+      sender === 'other' || (sender === 'unknown' && !hasSent(facts) && (await hasEntryOf('unknown', 'other')));
     return isOther ? 'undoesOther' : null;
   }
 
@@ -196,6 +196,6 @@ export async function createJudge(
       return { ...facts, doubt, verdict: isDeleted && (await isBorrowedEntry(part, origin)) ? 'trimmed' : verdict };
     },
     /** Whether another repository has an entry in the controller's spec. */
-    isShared: () => hasEntryOf('other', [...partsOf(remote).keys()]),
+    isShared: () => hasEntryOf('other'),
   };
 }
