@@ -245,6 +245,14 @@ describe("the short name of another project's service", () => {
     expect(await type('restart db')).toMatchObject(used('blog_db'));
   });
 
+  it('is refused if the other project has the same layout and no git remote', async () => {
+    const { recordOrigin, dir, context, type } = await besideBlog();
+    execFileSync('sh', ['-c', 'git init -q && git remote add origin git@example.com:team/shop'], { cwd: dir });
+    await recordOrigin('shop', originOf(dir, join(dir, 'clusters'), await remoteOf(dir, context)));
+    await recordOrigin('blog', originOf('/blog', '/blog/clusters', null));
+    expect(await type('restart db')).toMatchObject(refusal('blog_db'));
+  });
+
   it('works for a stack under after', async () => {
     const { dir, type } = await besideBlog();
     const spec = await readFile(join(dir, 'clusters/prod.yaml'), 'utf8');

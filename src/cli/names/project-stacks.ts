@@ -8,7 +8,7 @@ import { isReleased } from '../../model/stack-source.ts';
 import { projectNameOf } from '../../operations/deploy/choose-name.ts';
 import { copyDirectoriesOf, listedFilesOf } from '../../operations/deploy/locate-project.ts';
 import { readManifest } from '../../operations/deploy/project-copy.ts';
-import { isSameProject, originOf } from '../../operations/deploy/project-origin.ts';
+import { isSameProject, originOf, type ProjectOrigin } from '../../operations/deploy/project-origin.ts';
 import { printable } from '../../report/printable.ts';
 import { findFiles } from '../../spec-files/default-files.ts';
 import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
@@ -45,6 +45,11 @@ export async function projectAmong(
 export interface ProjectStacks {
   /** The stacks whose files are in the working directory, or were copied or released from that project. */
   readonly own: readonly string[];
+  /**
+   * Those of them whose origin has a git remote if this directory has one, and none otherwise. The others only have the same path
+   * from the specs directory, as most projects do.
+   */
+  readonly certain: readonly string[];
   readonly located: LocatedSpec;
   /** Null if the local spec describes all the stacks. */
   readonly controller: ControllerFiles | null;
@@ -71,23 +76,29 @@ export async function readProjectStacks(
       ? await withReleaseStore(located, paths, context, (store) => store.read())
       : null;
 
-    async function isOwn(stack: string, entry: StackDeclaration | undefined): Promise<boolean | undefined> {
+    async function originOfStack(stack: string, entry: StackDeclaration | undefined): Promise<ProjectOrigin | null> {
       const released = controller?.releaseOf(stack)?.origin;
-      if (released?.directory) return isSameProject(origin, released);
-      if (!entry) return false;
+      if (released?.directory) return released;
+      if (!entry) return null;
       const [file = ''] = listedFilesOf(located, entry).compose;
-      if (realPathOf(dirname(file)) === source) return true;
+      if (realPathOf(dirname(file)) === source) return origin;
       const copy = copyDirectoriesOf(stack, located).find((directory) => isWithin(directory, file));
-      return copy !== undefined && isSameProject(origin, (await readManifest(copy)).origin);
+      return copy === undefined ? null : (await readManifest(copy)).origin;
     }
-    const verdicts = await Promise.all(
+    const origins = await Promise.all(
       stacks.map((stack, index) =>
-        isOwn(stack, entries[index]).catch((error: unknown) =>
-          required.includes(stack) ? Promise.reject(error) : false,
+        originOfStack(stack, entries[index]).catch((error: unknown) =>
+          required.includes(stack) ? Promise.reject(error) : null,
         ),
       ),
     );
-    return { own: stacks.filter((_, index) => verdicts[index]), located, controller };
+    const stacksWith = (matches: (other: ProjectOrigin) => boolean) =>
+      stacks.filter((_, index) => {
+        const other = origins[index];
+        return other && isSameProject(origin, other) && matches(other);
+      });
+    const certain = stacksWith((other) => Boolean(other.repository) === Boolean(origin.repository));
+    return { own: stacksWith(() => true), certain, located, controller };
   } catch (error) {
     context.signal.throwIfAborted();
     printStderr(context, printable(`Cannot determine the stacks of this project: ${describeError(error)}`));

@@ -25,9 +25,11 @@ export async function assertInProject(
   context: CliContext,
 ): Promise<void> {
   if (context.env.SKEP_INSTALLED) return;
-  const project = await readProjectStacks(stacks, [stack], cluster, paths, context);
-  if (!project || project.own.length === 0 || project.own.includes(stack)) return;
+  const found = await readProjectStacks(stacks, [stack], cluster, paths, context);
+  if (!found) return;
+  const project = found.certain.length > 0 ? { ...found, own: found.certain } : found;
   const { own, located, controller } = project;
+  if (own.length === 0 || own.includes(stack)) return;
   const entries = own.flatMap((name) => [entryIn(located, name), entryIn(controller?.located ?? null, name)]);
   if (entries.some((entry) => entry?.after.includes(stack))) return;
   const [key = ''] = given.split('.');
