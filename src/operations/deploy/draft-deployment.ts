@@ -90,7 +90,7 @@ export async function draftDeployment(
     isNew: ({ name, entry }) => !entry && !entryIn(controller.located, name) && !controller.releases.has(name),
   });
   const { name } = found;
-  operator.exempt([cluster, name]);
+  operator.exempt([cluster, name, ...(request.routes ?? [])]);
   const whyNoReleases = await explainOlderController('0.10', cluster, paths.status);
   if (isReleased(found.entry) && whyNoReleases !== null)
     throw badInput(`Stack ${name} has released: true, which needs skep 0.10. ${whyNoReleases} Nothing was written.`);

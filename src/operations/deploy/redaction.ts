@@ -5,6 +5,7 @@ import type { UsedFile } from '../../compose/project/reader.ts';
 import { isCredential } from '../../compose/service-settings.ts';
 import { isEnvFileName } from '../../compose/translate/content.ts';
 import { redactVariableValues } from '../../docker/redact-values.ts';
+import { splitImage } from '../../model/image-reference.ts';
 import type { StackSource } from '../../model/stack-source.ts';
 import { apparentValuesIn, type EnvValues, valuesIn } from './release/env-edit.ts';
 
@@ -65,9 +66,11 @@ export function createRedactor() {
   };
 }
 
-/** The names of a stack's services and volumes. No variable can set them. */
-export const publicNamesOf = (stack: string, { services, inactiveServices, volumes }: Project): readonly string[] =>
-  [...services.keys(), ...inactiveServices.keys(), ...volumes.keys()].map((key) => `${stack}_${key}`);
+/** The names of a stack's services, volumes and images, which its status shows. */
+export const publicNamesOf = (stack: string, { services, inactiveServices, volumes }: Project): readonly string[] => [
+  ...[...services.keys(), ...inactiveServices.keys(), ...volumes.keys()].map((key) => `${stack}_${key}`),
+  ...[...services.values()].flatMap(({ value: { image } }) => (image ? splitImage(image).name : [])),
+];
 
 export type Redactor = ReturnType<typeof createRedactor>;
 
