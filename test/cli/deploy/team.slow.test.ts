@@ -167,6 +167,46 @@ describe('a stack whose controller keeps its release', () => {
     });
   });
 
+  it.each([1, 2])("gets main's entry again after the squash of an older branch with %i releases", async (count) => {
+    const { ana, clone, runner, spec } = await aReleasedTeam();
+    const timeout = () => spec().spec.stacks?.[0]?.timeout;
+    const ben = clone('ben');
+    await ana.commit('Wait longer', { 'clusters/demo.yaml': withTimeout(ana.read('clusters/demo.yaml'), 20) });
+    await ana.deploy();
+    ben.git('checkout', '-b', 'hotfix');
+    for (let code = 1; code <= count; code++) {
+      await ben.commit('Repair it', { 'compose.yaml': composeWith(code) });
+      await ben.deploy({ isReplacing: true });
+    }
+    expect(timeout()).not.toBe('20m');
+    if (count > 1) ben.git('push', 'origin', 'hotfix');
+    await pushCode(ana, count);
+    const { code, output } = await runner().deploy({ env: { SKEP_PIPELINE: 'true' } });
+    expect([code, timeout()], output).toEqual([0, '20m']);
+  });
+
+  it("gets main's entry again when a directory releases an older branch, and then its rebase", async () => {
+    const { ana, spec } = await aReleasedTeam();
+    ana.git('branch', 'feature');
+    await ana.commit('Wait longer', { 'clusters/demo.yaml': withTimeout(ana.read('clusters/demo.yaml'), 20) });
+    await ana.deploy();
+    ana.git('checkout', 'feature');
+    await ana.commit('Add a feature', { 'compose.yaml': composeWith(1) });
+    await ana.deploy();
+    ana.git('rebase', 'main');
+    const { code, output } = await ana.deploy();
+    expect([code, spec().spec.stacks?.[0]?.timeout], output).toEqual([0, '20m']);
+  });
+
+  it('names an image and a domain, although its env file has them as values', async () => {
+    const cloud = (tag: number) => ({ 'compose.yaml': composeWith(0, `  app: {image: "nextcloud:${tag}"}\n`) });
+    const { ana } = await aReleasedTeam({ ...cloud(30), '.env': 'DB_PASSWORD=nextcloud\nAPP_HOST=shop.test\n' });
+    await ana.commit('Upgrade', cloud(31));
+    const routes = ['shop.test=web:8080'];
+    expect((await ana.deploy({ routes, acmeEmail: 'ana@shop.test' })).output).toContain('nextcloud:30 → nextcloud:31');
+    expect((await ana.deploy({ routes, name: 'staging' })).output).toContain('--remove-route shop.test');
+  });
+
   it('checks a run again that has lost a race, and builds only once', async () => {
     const { ana, runner, release } = await aReleasedTeam();
     await pushCode(ana, 1);

@@ -28,8 +28,8 @@ import type { ProjectOrigin } from '../project-origin.ts';
 import { isOnDefaultBranch } from './branch-changes.ts';
 import { chooseSpecFiles } from './choose-files.ts';
 import { setImagesOf } from './entry-images.ts';
+import { isInRelease } from './released-entry.ts';
 import { withoutResults } from './result-fields.ts';
-import { undoesCommit } from './undone-entry.ts';
 
 /** Decides which parts of the local spec go with a release. */
 
@@ -83,7 +83,7 @@ export async function chooseSpec(
   const scope = {
     stack,
     isOnlyEntry: isSecond && !(await isOnDefaultBranch(paths.specs, caller)),
-    undoes: async (commit: string) => isReplacing || undoesCommit(commit, controller.releaseOf(stack), source, caller),
+    replaces: async (commit: string) => isReplacing || isInRelease(commit, controller.releaseOf(stack), source, caller),
     hasImages: unsent.length > 0,
   };
   const isBranchJob = isPipeline && scope.isOnlyEntry;

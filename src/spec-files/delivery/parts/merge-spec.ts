@@ -80,8 +80,8 @@ interface ReleaseScope {
   readonly stack: string;
   /** A second stack is released from another branch than the default one. */
   readonly isOnlyEntry: boolean;
-  /** Whether the release undoes the code that this commit sent the stack's entry with. */
-  readonly undoes: (commit: string) => Promise<boolean>;
+  /** Whether the release replaces the code that this commit sent the stack's entry with. */
+  readonly replaces: (commit: string) => Promise<boolean>;
   /** The entry names images from `skep set-image`, which count as an edit. */
   readonly hasImages: boolean;
 }
@@ -114,7 +114,7 @@ export function mergeForRelease(specs: TwoSpecs, scope: ReleaseScope, paths: Pat
     // An entry belongs to the code of its commit. An uncommitted one could not be restored.
     const { commit } = judgment.origin;
     const wins =
-      isOwn && (theirs === ABSENT || (outcome !== 'send' && commit !== null && (await scope.undoes(commit))));
+      isOwn && (theirs === ABSENT || (outcome !== 'send' && commit !== null && (await scope.replaces(commit))));
     return { ...judgment, isInScope: true, ...(wins ? { verdict: 'newer', outcome: 'send' } : { outcome }) };
   });
 }

@@ -1,0 +1,24 @@
+import { isAncestor } from '../../../base/ask-git.ts';
+import type { Caller } from '../../../base/caller.ts';
+import type { StackSource } from '../../../model/stack-source.ts';
+import { fetchCommit } from '../../../spec-files/git-history.ts';
+import { hasChanges } from './branch-changes.ts';
+import { readWorkTree } from './work-tree.ts';
+
+/**
+ * Whether the current release has `commit` in its history. An entry from that commit goes with the code, whether this checkout
+ * undoes the release or has its changes after a squash or a rebase. `guardRelease` decides whether it may be released. A
+ * colleague's later commit is no part of that release, so its entry stays.
+ */
+export async function isInRelease(commit: string, current: StackSource | null, source: string, caller: Caller) {
+  if (!current?.commit) return false;
+  const released = current.commit.commit;
+  const { root, head } = await readWorkTree(source, caller);
+  if (!root || !head) return false;
+  if (await isAncestor(root, commit, released, caller)) return true;
+  // A pipeline's clone lacks the commits of a squashed branch.
+  if (!current.branch || !(await hasChanges(root, head.commit, current.branch, caller))) return false;
+  return (
+    commit === released || ((await fetchCommit(root, released, caller)) && isAncestor(root, commit, released, caller))
+  );
+}
