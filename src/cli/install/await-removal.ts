@@ -73,7 +73,8 @@ async function follow(removal: Removal, access: RemovalAccess, paths: Paths, con
     const hasRoutes = status.routes?.some((route) => route.stack === stack) === true;
     if (isSeen() && !reported && services.length === 0 && !hasRoutes) return null;
     if (paused) throw new CliError(`The cluster is paused: ${paused.release}`);
-    if (!isSeen()) return 'the controller has not accepted the new spec yet';
+    const invalid = status.holds.find(({ reason }) => reason === 'SpecInvalid');
+    if (!isSeen()) return `the controller has not accepted the new spec yet${invalid ? `: ${invalid.why}` : ''}`;
     const isHeld = reported?.change === change;
     const staysRunning = wasRetained || spec?.spec.deletionPolicy === 'Retain';
     // `docker stack rm` fails while the proxy is on the stack's network.

@@ -126,6 +126,18 @@ describe('skep push --remove-stack', () => {
     expect(servicesOf(team)).toEqual(['shop_web']);
   });
 
+  it('names the hold that keeps the controller from accepting the spec', async () => {
+    const team = await withStaging();
+    const { ana } = team;
+    await ana.commit('Upgrade', { [SPEC]: `${ana.read(SPEC)}  engine: {version: 29.1.0}\n` });
+    await ana.push();
+    const onSleep = () => team.sim.clock.step(300_000).then(() => team.reconcile());
+    expect(await ana.removeStack('staging', { yesIKnow: 'demo', onSleep })).toEqual({
+      code: 1,
+      output: expect.stringMatching(/is not complete.*spec\.engine\.version/),
+    });
+  });
+
   it('removes a stack that was retained before deletionPolicy changed', async () => {
     const team = await withStaging('Retain');
     const { ana } = team;
