@@ -157,8 +157,10 @@ function planLeaving(
   // Once the server is removed from the spec, only the drain label identifies its member as managed.
   const isEmpty = isJoining(member) && member.availability === 'pause' && !hasTasks(member, swarm);
   if (isEmpty && isManagedMember(member, situation.record.spec)) return remove(why);
-  // The destination of its move has failed since the drain started, so the services must be able to return.
-  const isMoveSource = situation.copies.some(({ disk, unverified }) => unverified && disk?.node === member.hostname);
+  // The destination of its move has failed since the drain started, so the services must be able to return, or be restored here.
+  const isMoveSource = situation.copies.some(
+    ({ disk, mark, unverified }) => (unverified || mark === 'emptied') && disk?.node === member.hostname,
+  );
   const [cancellation] = dataHold && isMoveSource && !announced ? planDrainCancellations([node]) : [];
   if (cancellation) return cancellation;
   if (leavingNode.hold) return leavingNode.hold;
