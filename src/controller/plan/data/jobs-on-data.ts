@@ -3,7 +3,7 @@ import { copiesOfSources, isCurrent, nodesOfCopies } from '../../../model/data/v
 import { pinOf } from '../../../model/policy/pin.ts';
 import { pinnedNodeFromConstraints, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { isJob } from '../drains/placement.ts';
+import { isJob, occupiesNode } from '../drains/placement.ts';
 import { jobsInMove } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
@@ -25,6 +25,11 @@ export function isJobLeftBehind(service: ServiceView, situation: LiveSituation):
   const locations = userOf(service).sources.map((source) => recordedNodesOf(source, situation));
   return locations.some((nodes) => nodes.length > 0 && !nodes.includes(node));
 }
+
+/** Whether the run of such a job waits for that node. The node may be lost, so the run may never start or end. */
+export const isJobStranded = (service: ServiceView, situation: LiveSituation): boolean =>
+  isJobLeftBehind(service, situation) &&
+  situation.swarm.tasks.some((task) => task.serviceId === service.id && task.nodeId === null && occupiesNode(task));
 
 /**
  * Whether a scheduled job must not start, because it would write to data that a move is about to replace, or has

@@ -4,6 +4,7 @@ import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { restingReplicasOf } from '../../../../model/service/recycling.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { isJobStranded } from '../../data/jobs-on-data.ts';
 import { recheckAfter, SLOW_RECHECK_MS } from '../../situation.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { evaluateDrift } from '../drift/drift.ts';
@@ -223,7 +224,9 @@ function pinToFirstNode(
 ): StackPlan | null {
   const { observed, desired, situation } = stack;
   const names = servicesAwaitingPin(stack);
-  const isBusy = observed.inProgress !== null || services.some(({ updating }) => updating);
+  // Each run of a scheduled job is an update, which lasts for as long as its task waits for a node.
+  const isBusy =
+    observed.inProgress !== null || services.some((service) => service.updating && !isJobStranded(service, situation));
   if (names.length === 0 || isBusy || remainingBackoffMs(observed.name, desired.hash, situation) > 0) return null;
   return {
     ...deployAtOnce(stack, names, `pinning ${names.join(', ')} to the node with the data`, stackRecord),

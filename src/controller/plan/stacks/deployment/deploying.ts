@@ -7,6 +7,7 @@ import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { StackStep } from '../../../../model/step.ts';
 import { admit } from '../../data/admit.ts';
 import { changeOf, type DataChange } from '../../data/change.ts';
+import { isJobStranded } from '../../data/jobs-on-data.ts';
 import { handOverOf } from '../../data/one-writer.ts';
 import type { DataPlacement } from '../../data/placement.ts';
 import { isJob, occupiesNode } from '../../drains/placement.ts';
@@ -160,6 +161,7 @@ export function isScheduledJobRunning(
   return (
     service !== undefined &&
     isScheduled(service.labels) &&
+    !isJobStranded(service, situation) &&
     situation.swarm.tasks.some((task) => task.serviceId === service.id && occupiesNode(task))
   );
 }

@@ -1,6 +1,7 @@
 import { formatUtcTime } from '../../../../model/iso-time.ts';
 import type { StackState } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
+import { isJobStranded } from '../../data/jobs-on-data.ts';
 import { CHECKS, firstObstacle } from '../checks/before-submission.ts';
 import { checkDeployment, type PassedCheck } from '../checks/checks.ts';
 import { changedServices, describeChangedServices } from '../diff/differences.ts';
@@ -159,7 +160,9 @@ function withWarnings(plan: StackPlan, { record, warnings }: PassedCheck): Stack
 /** The services that `skep retry` redeploys. */
 export const servicesToRetry = (stack: StackSituation): readonly string[] => [
   ...unhealthyServices(stack),
-  ...stack.liveServices.filter(hasJobFailed).map(({ name }) => name),
+  ...stack.liveServices
+    .filter((job) => hasJobFailed(job) || isJobStranded(job, stack.situation))
+    .map(({ name }) => name),
 ];
 
 /**
