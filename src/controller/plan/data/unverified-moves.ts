@@ -47,12 +47,14 @@ export function movesFrom(copy: VolumeCopy, situation: LiveSituation): MovesFrom
   return { unverified: [reopened, ...unverified].sort((a, b) => stopOf(b) - stopOf(a)) };
 }
 
-/** The move that has just emptied the copy. It needs no verification if skep never deletes the provider's disks. */
-function completedMove({ source, disk, mark }: VolumeCopy, situation: LiveSituation): UnverifiedMove | undefined {
+/**
+ * The move that has just emptied the copy, even if a service already runs on the empty volume. It needs no verification if
+ * skep never deletes the provider's disks.
+ */
+function completedMove({ source, disk }: VolumeCopy, situation: LiveSituation): UnverifiedMove | undefined {
   const { record, desired, now } = situation;
   const move = record.backups?.move;
-  if (!move?.sources.includes(source) || mark !== 'emptied') return undefined;
-  if (move.emptied !== move.from || move.from !== disk?.node) return undefined;
+  if (!move?.sources.includes(source) || move.emptied !== move.from || move.from !== disk?.node) return undefined;
   const hasReplicas = [move.replicas, ...Object.values(move.others ?? {})].some((count) => count > 0);
   if (usesExistingMachines(desired.spec.spec.provider)) return undefined;
   const { stoppedAt } = move;
