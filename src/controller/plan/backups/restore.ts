@@ -5,6 +5,7 @@ import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sourc
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { lastingServicesOf } from '../data/users.ts';
 import { describeSkippedErrors, withDumpErrors } from './dump-errors.ts';
 import { servicesToStop, sharersToStop } from './restore-group.ts';
 import {
@@ -284,9 +285,11 @@ function start(operation: RestoreOperation, input: PhaseInput): Transition {
 function check(operation: RestoreOperation, input: PhaseInput): Transition {
   const { now, swarm } = input.situation;
   const node = swarm.members.find(({ hostname, state }) => hostname === operation.node && state !== 'down');
-  const services = Object.entries(operation.stopped)
-    .filter(([, { replicas, next }]) => replicas !== 0 && next !== AWAITING_RESTORE)
-    .flatMap(([name]) => serviceNamed(name, swarm) ?? []);
+  const services = lastingServicesOf(
+    Object.entries(operation.stopped)
+      .filter(([, { replicas, next }]) => replicas !== 0 && next !== AWAITING_RESTORE)
+      .flatMap(([name]) => serviceNamed(name, swarm) ?? []),
+  );
   // A service that the restore did not pin may run on any node.
   const isPinned = (name: string): boolean =>
     name === operation.service || operation.stopped[name]?.next === operation.node;

@@ -17,7 +17,7 @@ import { underReplicatedServices } from '../rollout/pace.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
 import { areFilesGone, type FollowedMove, movesFrom } from './unverified-moves.ts';
-import { discardsData, nodeNamed } from './users.ts';
+import { discardsData, hasCompleted, lastingServicesOf, nodeNamed } from './users.ts';
 
 /**
  * Verifies a move: its source keeps the files as of the stop, and may be removed only once the services have worked on
@@ -150,19 +150,6 @@ function lateStartOf({ source, disk }: VolumeCopy, { record, now }: LiveSituatio
   return from === disk?.node && sources.includes(source) && now - stoppedAt > limitMs
     ? `${service} has not run on ${to} within the downtime limit of ${describeDuration(limitMs)}`
     : null;
-}
-
-/** Whether all replicas have exited with 0, and Docker does not restart them. */
-const hasCompleted = ({ replicas, done, deployment }: ServiceView): boolean =>
-  (deployment?.done ?? done ?? 0) >= (replicas ?? 1);
-
-/** The services whose tasks must last. Those that exit on purpose are exempt if another one can prove the move. */
-function lastingServicesOf(group: readonly ServiceView[]): readonly ServiceView[] {
-  const lasting = group.filter((service) => {
-    const { database, otherDatabase } = userOf(service);
-    return database || otherDatabase || !(hasCompleted(service) || service.deployment?.recycling?.isExpected);
-  });
-  return lasting.length > 0 ? lasting : group;
 }
 
 /** Identifies the tasks that run on the node. Empty unless every service runs all its replicas there. */

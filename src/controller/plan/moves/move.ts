@@ -21,6 +21,8 @@ export interface MoveObservation {
   readonly others: Readonly<Record<string, MovingService>>;
   /** Their tasks that have not exited, including those that are shutting down. */
   readonly tasks: readonly { readonly service: string; readonly isRunning: boolean }[];
+  /** Those of the services that exit on purpose, so that the downtime ends without a running task of theirs. */
+  readonly transient?: readonly string[];
   /** The result of this phase's work. Null: the work is running, or the phase has none. */
   readonly result: DataResult | null;
   /** Why the service cannot move to the destination now. Null: it can. */
@@ -133,7 +135,8 @@ export const withDowntime = (move: Move, observation: MoveObservation): Move =>
 function isRunningAgain({ stoppedAt, phase, service, replicas, others }: Move, observation: MoveObservation): boolean {
   if (stoppedAt === undefined || !['aside', 'tidy', 'over'].includes(phase)) return false;
   const expectedServices = Object.entries({ [service]: replicas, ...others }).filter(
-    ([name, count]) => count > 0 && (name === service || observation.others[name]),
+    ([name, count]) =>
+      count > 0 && !observation.transient?.includes(name) && (name === service || observation.others[name]),
   );
   const runningCount = (name: string): number =>
     observation.tasks.filter((task) => task.service === name && task.isRunning).length;

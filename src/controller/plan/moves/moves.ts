@@ -6,6 +6,7 @@ import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { lastingServicesOf } from '../data/users.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -261,6 +262,7 @@ function observeMove(move: Move, situation: LiveSituation, result: MoveObservati
     return [name, { version, home: pinnedNodeFromConstraints(view), replicas: replicas ?? 0 }] as const;
   });
   const { [move.service]: service = null, ...others } = Object.fromEntries(entries);
+  const lasting = lastingServicesOf(movingServices.filter(({ replicas }) => replicas !== 0));
   return {
     now,
     service,
@@ -270,6 +272,7 @@ function observeMove(move: Move, situation: LiveSituation, result: MoveObservati
         .filter(({ serviceId, nodeId }) => serviceId === id && nodeId !== null)
         .map(({ desired, state }) => ({ service: name, isRunning: desired === 'running' && state === 'running' })),
     ),
+    transient: movingServices.flatMap((view) => (view.replicas === 0 || lasting.includes(view) ? [] : view.name)),
     result,
     isWithoutSource: isFinishingWithoutSource(move, situation),
     isSourceUnknown: isSourceUnknown(move, situation),
