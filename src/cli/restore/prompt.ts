@@ -181,7 +181,6 @@ function describeSourceFiles(cluster: string, service: string, source: MoveSourc
 export function returnSteps({ metadata, status }: StatusFile, service: string, source: MoveSource): readonly string[] {
   const { node, until, services } = source;
   const {
-    snapshot,
     sharedWith,
     way,
     undoImage,
@@ -192,11 +191,16 @@ export function returnSteps({ metadata, status }: StatusFile, service: string, s
     sharedWith: sharedWith ?? services.filter((name) => name !== service),
   });
   const time = formatUtcTime(until);
+  // The backup of a service that shares the volumes has this one's data too.
+  const { snapshot, service: backedUp = service } =
+    [service, ...services]
+      .map((name) => status.backups?.find((backup) => backup.service === name))
+      .find((backup) => backup?.snapshot) ?? {};
   const backupAt = snapshot && Date.parse(snapshot.at);
   const backup = backupAt && `The last backup, of ${formatUtcTime(backupAt)}, is`;
   const comparison =
     backupAt && isBackupLater(backupAt, source)
-      ? `${backup} newer. To restore it instead, answer no and run: ${SKEP.restore(metadata.name, service)}`
+      ? `${backup} newer. To restore it instead, answer no and run: ${SKEP.restore(metadata.name, backedUp)}`
       : backup && `${backup} older`;
   return [
     `Return ${service} to the files that its move set aside on ${node}, which have all writes up to ${time}${comparison && !source.isDiverged ? `. ${comparison}` : ''}`,

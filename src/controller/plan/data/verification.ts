@@ -40,7 +40,7 @@ interface Shortfall {
 
 /** The state of one moved volume. */
 export interface Verification {
-  /** A service that mounts it. */
+  /** A service that mounts it, preferably one with backups. */
   readonly service: string;
   /** The host names of the source, and of the node that has the delivered data. `to` is empty if none has. */
   readonly from: string;
@@ -102,7 +102,8 @@ export function msUntilVerification(situation: LiveSituation): number | null {
 /** Null if no service uses the data any longer. The move then stays unverified. */
 function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: LiveSituation): Verification | null {
   const { swarm, record, infrastructure, desired, now } = situation;
-  const user = swarm.services.find((service) => !isJob(service) && service.localData.includes(copy.source));
+  const users = swarm.services.filter((service) => !isJob(service) && service.localData.includes(copy.source));
+  const user = users.find((service) => backsUp(userOf(service), copy.source)) ?? users[0];
   const files = moveSourceOf({ ...copy, unverified: recorded }, record, swarm.services);
   if (!user || !files) return null;
   const { to } = recorded;
