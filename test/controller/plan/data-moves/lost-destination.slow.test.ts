@@ -3,6 +3,7 @@ import { ok } from '../../../../src/base/result.ts';
 import { SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { formatUtcTime } from '../../../../src/model/iso-time.ts';
+import { withPinnedNode } from '../../../../src/model/policy/pinned-node.ts';
 import { problemsOf } from '../../../../src/model/problems/collect.ts';
 import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
 import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
@@ -257,8 +258,23 @@ describe('a destination that is lost later', () => {
     expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
   });
 
-  it('is first replaced by its backup, which is newer than the files on the source', async () => {
+  it('is replaced by its backup on such a source, if that is the only node for the service', async () => {
     const shop = await afterSwitch();
+    const members = () => shop.sim.worlds.read(shop.sim.cluster)?.swarms[0]?.members ?? [];
+    await shop.until(() => members().find(({ hostname }) => hostname === shop.from)?.availability === 'drain');
+    await shop.destroy();
+    await shop.wait(60_000);
+    await runAdvice(await shop.untilDown(), SKEP.restoreLostNode('demo', shop.to), shop.type);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.untilReady();
+  });
+
+  it.each([
+    ['one user', DATABASE],
+    ['a user without backups', { db: app('rows', labelled(FILES)), web: app('rows', labelled(HOME)) }],
+  ])('is first replaced by its backup, which is newer than the files on the source, with %s', async (_, services) => {
+    const shop = await afterSwitch(services);
     await shop.wait(60_000);
     await shop.destroy();
     const commands = [SKEP.restoreLostNode('demo', shop.to), shop.back];
@@ -269,6 +285,10 @@ describe('a destination that is lost later', () => {
         ?.nextSteps?.map(({ command }) => command)
         .slice(0, 2),
     ).toEqual(commands);
+    await shop.type(SKEP.returnToSource('demo', `shop_${Object.keys(services).at(-1)}`, shop.from));
+    expect(said(shop.cli).replace(/\s+/g, ' ')).toContain(
+      `is newer. To restore it instead, answer no and run: ${SKEP.restore('demo', 'shop_db')}`,
+    );
   });
 
   it('is replaced by the files on the source although the move was verified, if there is no backup', async () => {
@@ -280,6 +300,73 @@ describe('a destination that is lost later', () => {
     await shop.untilDown();
     await runAdvice(await shop.untilDown(), shop.back, shop.type);
     expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+  });
+});
+
+describe('a job on the moved volume that waits for a destroyed destination', () => {
+  const db = app('rows', labelled(FILES));
+  const scheduled = labelled({ 'skep.schedule': '* * * * *' }, { replicas: 0, restart_policy: { condition: 'none' } });
+
+  it.each([
+    ['scheduled', scheduled, {}],
+    ['scheduled, and has changed', scheduled, { environment: { A: '1' } }],
+    ['one-shot', { deploy: { mode: 'replicated-job' } }, { environment: { A: '1' } }],
+  ])('follows the data back to the source if it is %s', async (kind, settings, release) => {
+    const job = app('rows', settings);
+    const shop = await afterSwitch({ db, job });
+    await shop.wait(20_000);
+    await shop.destroy();
+    await shop.wait(2 * 60_000);
+    shop.commit('second', {}, {}, { db, job: { ...job, ...release } });
+    await shop.wait(60_000);
+    await runAdvice(await shop.untilDown(), shop.back, shop.type);
+    if (kind === 'one-shot') {
+      const stack = () => shop.status().stacks?.[0];
+      await shop.sim.clock.step(10 * 60_000);
+      await shop.until(() => stack()?.state === 'Failed');
+      await runAdvice(stack()?.nextSteps ?? [], SKEP.retry('demo', 'stack/shop'), shop.type);
+    }
+    await shop.wait(2 * 60_000);
+    expect(shop.status().stacks?.[0]?.state, shop.status().stacks?.[0]?.because).toBe('Healthy');
+  });
+});
+
+describe('a service that completes, on the volume of one that keeps running', () => {
+  const migrate = app('rows', { image: 'app:finishes-1s', deploy: { restart_policy: { condition: 'on-failure' } } });
+
+  it('fails neither a move nor a return', async () => {
+    const shop = await afterSwitch({ db: app('rows', labelled(FILES)), migrate });
+    expect.soft(shop.status().move?.because).toBe(`running on ${shop.to}`);
+    await shop.destroy();
+    await runAdvice(await shop.untilDown(), shop.back, shop.type);
+  });
+});
+
+describe('a service that is pinned to the source again by hand before its move has ended', () => {
+  it('fails the verification by its empty start, and can return to its files', async () => {
+    const shop = await aShop(DATABASE, 1);
+    const { sim } = shop;
+    const move = () => sim.worlds.read(sim.cluster)?.record?.backups?.move;
+    shop.commit('data-never-starts');
+    await shop.untilPhase('aside');
+    const { from = '' } = move() ?? {};
+    const end = sim.clock.now() + 10_000;
+    await shop.until(() => sim.clock.now() >= end);
+    expect(move()?.phase).toBe('aside');
+    await sim.worlds.change(sim.cluster, null, AbortSignal.timeout(60_000), ({ world }) => {
+      for (const swarm of world?.swarms ?? []) {
+        for (const service of swarm.services)
+          Object.assign(service, withPinnedNode(service, from), { version: ++swarm.index });
+        for (const task of swarm.tasks) Object.assign(task, { desired: 'shutdown', state: 'failed', changesAt: null });
+      }
+      return ok(undefined);
+    });
+    const holds = await shop.untilHeld();
+    expect(holds).toMatchObject([{ why: expect.stringContaining('either choice loses writes') }]);
+    const cli = await createCliBeside(sim, { answer: 'yes' });
+    await runAdvice(holds[0]?.nextSteps ?? [], SKEP.returnToSource('demo', 'shop_db', from), async (line) =>
+      expect(await cli.run(...line.split(' ').slice(1)), said(cli)).toBe(0),
+    );
   });
 });
 
@@ -315,6 +402,17 @@ describe('a major upgrade on the destination', () => {
     const shop = await afterUpgrade();
     await shop.type(shop.back);
     expect((await shop.sim.world()).swarm?.services[0]?.image).toContain('postgres:16');
+  });
+});
+
+describe('a destination that refuses data work after the switch', () => {
+  it('is held after three periods, and verifies the move once its backup works', async () => {
+    const shop = await afterSwitch();
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.to as MachineId);
+    await shop.wait(7 * 60_000);
+    expect(shop.hold()?.why).toContain('Permission denied');
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.to as MachineId, false);
+    await shop.untilReady();
   });
 });
 
