@@ -78,7 +78,10 @@ describe.each([
   beforeAll(async () => {
     caddy = createLoopbackCaddy(binary, PROXY);
     caddy.start({
-      routes: [{ host: 'shop.test', upstream: `${SERVICE}:8080`, ...caddy.certificate('shop.test') }],
+      routes: [
+        { host: 'shop.test', upstream: `${SERVICE}:8080`, ...caddy.certificate('shop.test') },
+        { host: 'api.test', path: '/api', upstream: `${SERVICE}:8080`, ...caddy.certificate('api.test') },
+      ],
       acme: { thumbprint: 'thumb', placeholder: caddy.certificate('skep-edge.invalid') },
       trustedProxies: [`${PLAIN}/32`, REDIRECTING],
       shutdown: RESTART_TIMING.oneNode,
@@ -176,6 +179,11 @@ describe.each([
   it('redirects HTTP unless a trusted proxy says that it was HTTPS', async () => {
     const responses = [send({ port: 80, headers: { 'x-forwarded-proto': 'https' } }), send({ host: PLAIN, port: 80 })];
     expect(await Promise.all(responses)).toMatchObject([{ status: 308 }, { status: 308 }]);
+  });
+
+  it('responds with 404 to a trusted proxy for a path that no route has', async () => {
+    const headers = { host: 'api.test', 'x-forwarded-proto': 'https' };
+    expect(await send({ port: 80, localAddress: PLAIN, headers })).toMatchObject({ status: 404 });
   });
 
   it('answers the challenge of a host without a certificate directly, and through both kinds of CDN', async () => {

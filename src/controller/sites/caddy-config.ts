@@ -119,7 +119,7 @@ export function caddyConfigOf(inputs: CaddyInputs): string {
   };
   const clientHeaders = clientHeaderRoutes(trustedProxies);
   const longestPathFirst = routes.toSorted((a, b) => (b.path?.length ?? 0) - (a.path?.length ?? 0));
-  const sites = longestPathFirst.flatMap((route): readonly object[] => {
+  const routed = longestPathFirst.flatMap((route): readonly object[] => {
     if (route.redirectTo !== undefined) return [redirectRoute(route)];
     return [
       // A check on an open connection could reach a task that is being replaced.
@@ -128,6 +128,8 @@ export function caddyConfigOf(inputs: CaddyInputs): string {
       proxyRoute(route, proxying, HOLD.client, KEEP_ALIVE.never),
     ];
   });
+  // On port 80, a request that passed all routes would be redirected to the HTTPS URL that it already has.
+  const sites = [...routed, { handle: respond(404) }];
   const terminatedInFront = {
     match: [{ remote_ip: { ranges: trustedProxies }, header: { 'X-Forwarded-Proto': ['https'] } }],
     handle: subroute([...clientHeaders, ...sites]),
@@ -152,7 +154,7 @@ export function caddyConfigOf(inputs: CaddyInputs): string {
     listen: [`:${PORTS.https}`],
     protocols: ['h1', 'h2'],
     // skep 0.8, which leads again after a downgrade, fails on a route here whose matcher has no host.
-    routes: [{ handle: subroute([...challenges, ...clientHeaders]) }, ...sites, { handle: respond(404) }],
+    routes: [{ handle: subroute([...challenges, ...clientHeaders]) }, ...sites],
     tls_connection_policies: [
       ...hosts.map((route) => ({ match: { sni: [route.host] }, ...selecting(route) })),
       ...placeholders.map(selecting),

@@ -74,6 +74,14 @@ describe('the path /api', () => {
     expect(['/api', '/api/', '/api/orders'].map(upstreamOf)).toEqual(Array(3).fill('shop_api:80'));
     expect(['/', '/apiary'].map(upstreamOf)).toEqual(Array(2).fill('shop_web:80'));
   });
+
+  // Caddy continues after a subroute that has not responded, and the next route redirects the host to HTTPS.
+  it('leaves the rest of its host with 404 behind a proxy that terminates TLS, and not in a redirect loop', () => {
+    const inputs = { acme: null, trustedProxies: ['10.0.0.1'], shutdown: { drainS: 0, graceS: 0 }, reload: null };
+    const { http } = JSON.parse(caddyConfigOf({ ...inputs, routes: routes.slice(1) })).apps.http.servers;
+    const trusted = http.routes.find(({ match }: Route) => match?.some((matcher) => 'remote_ip' in matcher));
+    expect(trusted.handle[0].routes.at(-1)).toEqual({ handle: [{ handler: 'static_response', status_code: 404 }] });
+  });
 });
 
 describe('a new path', () => {
