@@ -9,6 +9,8 @@ import {
   type Route,
   type RouteStatus,
   routeNameOf,
+  routeServing,
+  routeUrlOf,
   statusAmong,
   statusFieldsOf,
 } from '../../model/sites/route.ts';
@@ -124,12 +126,14 @@ function statusOf(route: RouteWork, facts: PassFacts): RouteStatus {
     );
   if (redirectTo === undefined && networksOf(state, service) === null)
     return { ...pendingStatusOf(route, `${service} is not deployed`), certificateExpiresAt };
-  const running = runningRoutesOf(state, now).map((routes) => routes.get(routeNameOf(route)));
+  const versions = runningRoutesOf(state, now);
+  const running = versions.map((routes) => routes.get(routeNameOf(route)));
   const isSwitched = (one: CaddyRoute | undefined): boolean =>
     one !== undefined && targetOf(one) === targetOf(declaredRouteOf(route));
   if (!running.every(isSwitched)) {
-    const [current] = running;
-    const kept = current && !isSwitched(current) && `it leads to ${targetOf(current)} until`;
+    // A new path leaves its requests with another route of its host.
+    const current = routeServing(routeUrlOf(route), [...(versions[0]?.values() ?? [])]);
+    const kept = current && !isSwitched(running[0]) && `it leads to ${targetOf(current)} until`;
     // The host to which it redirects may never get a certificate, which must not delay a deployment.
     if (kept && redirectTo !== undefined && isSettled && !servedCertificateOf(state, redirectTo))
       return { ...names, state: 'Configured', because: `${kept} ${redirectTo} is served`, certificateExpiresAt };

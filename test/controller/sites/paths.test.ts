@@ -97,6 +97,13 @@ describe('a new path', () => {
     expect(targets()['shop.test/api']).toBe('shop_web:3000');
   });
 
+  it('names the service for which it waits', async () => {
+    const { run } = aSite();
+    await run(routesOf(SHOP));
+    const [, path] = await run(routesOf(SHOP, API).map((route) => ({ ...route, isFrozen: true as const })));
+    expect(path?.because).toContain("until shop_web runs the stack's current files");
+  });
+
   it.each([
     ['https://shop.test/', false],
     ['https://shop.test/apix', false],
