@@ -85,11 +85,13 @@ function withTarget(routes: DeclaredRoutes, target: DeclaredRoutes[number], flag
   return [...others, { ...target, ...(certificate && { certificate }) }];
 }
 
-/** If the host had a route, the names that redirected to that follow it. */
+/** A name that would redirect to another redirect, now or after this flag, leads to that one's target. */
 function withRedirect(routes: DeclaredRoutes, { host, path }: RouteAddress, to: string, flag: string): DeclaredRoutes {
   if (path) throw refusal(flag, 'only a whole host can redirect. To redirect a path, see docs/guides/nginx.md');
   if (host === to) throw refusal(flag, 'a host cannot redirect to itself');
-  const target = routes.find((route) => routeNameOf(route) === to);
+  const target = routes.find(
+    (route) => route.host !== host && (routeNameOf(route) === to || route.redirectFrom?.includes(to)),
+  );
   if (!target)
     throw refusal(
       flag,

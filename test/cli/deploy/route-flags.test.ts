@@ -45,6 +45,13 @@ describe('--route', () => {
     expect(routesWith(existing, { routes })).toEqual(expected);
   });
 
+  it('moves a site and its redirect to another host with the flags in any order, and when they are repeated', () => {
+    const flags = ['www.shop.test=shop.test', 'shop.test=new.test', 'new.test=web:80'];
+    const moved = [{ ...SHOP, host: 'new.test', redirectFrom: ['shop.test', 'www.shop.test'] }];
+    for (const existing of [[WITH_WWW], moved])
+      for (const routes of [flags, flags.toReversed()]) expect(routesWith(existing, { routes })).toEqual(moved);
+  });
+
   it.each([
     ['*.shop.test=web:80', 'once for each name'],
     ['{env.HOME}.test=web:80', 'the host must be'],
@@ -58,7 +65,8 @@ describe('--route', () => {
     ['www.shop.test/api=api:3000', '--remove-route www.shop.test'],
     ['shop.test/old=shop.test', 'only a whole host'],
     ['shop.test=shop.test', 'itself'],
-    ['new.test=www.shop.test', 'no route for www.shop.test'],
+    ['new.test=missing.test', 'no route for missing.test'],
+    ['shop.test=www.shop.test', 'Add --route www.shop.test=SERVICE:PORT'],
     ['shop.test=other.test', '--remove-route shop.test/api'],
   ])('refuses %s', (text, message) => {
     const existing = [WITH_WWW, API, { ...SHOP, host: 'other.test' }];
