@@ -253,6 +253,16 @@ describe("the short name of another project's service", () => {
     expect(await type('restart db')).toMatchObject(refusal('blog_db'));
   });
 
+  it('is refused if two other projects have it, and one has the same layout and no git remote', async () => {
+    const { recordOrigin, dir, context, managers, services, type } = await aLaptop('blog', 'shop', 'wiki');
+    const more = ['blog', 'wiki'].map((stack) => ({ name: `${stack}_db`, stack, running: 1, declared: 1 }));
+    managers.status = aStatus('prod', { services: [...services, ...more] });
+    execFileSync('sh', ['-c', 'git init -q && git remote add origin git@example.com:team/shop'], { cwd: dir });
+    await recordOrigin('shop', originOf(dir, join(dir, 'clusters'), await remoteOf(dir, context)));
+    await recordOrigin('blog', originOf('/blog', '/blog/clusters', null));
+    expect(await type('restart db')).toMatchObject(refusal('blog_db'));
+  });
+
   it('works for a stack under after', async () => {
     const { dir, type } = await besideBlog();
     const spec = await readFile(join(dir, 'clusters/prod.yaml'), 'utf8');

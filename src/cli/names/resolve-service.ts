@@ -69,23 +69,27 @@ async function stackOf(
   if (stacks.length === 0) return undefined;
   if (service?.acceptsRemoved && (await backupsOf(cluster, paths)).some((backup) => backup.service === given))
     return undefined;
-  const [only, ...others] = stacks;
-  if (only !== undefined && others.length === 0) {
-    const all = [...new Set([...services, ...servicesIn(status)].flatMap(({ stack }) => stack ?? []))];
-    if (service?.staysInProject && all.length > 1)
-      await (await import('./stay-in-project.ts')).assertInProject(
-        { stack: only, given },
-        all,
-        cluster,
-        paths,
-        context,
-      );
-    return only;
-  }
+  const stack = await chooseStack({ key, given }, stacks, cluster, command, context);
+  const all = [...new Set([...services, ...servicesIn(status)].flatMap(({ stack }) => stack ?? []))];
+  if (service?.staysInProject && all.length > 1)
+    await (await import('./stay-in-project.ts')).assertInProject({ stack, given }, all, cluster, paths, context);
+  return stack;
+}
 
+/** Throws unless the working directory decides between the stacks that have the service. */
+async function chooseStack(
+  { key, given }: { readonly key: string; readonly given: string },
+  stacks: readonly string[],
+  cluster: string,
+  command: Command,
+  context: CliContext,
+): Promise<string> {
+  if (stacks[0] !== undefined && stacks.length === 1) return stacks[0];
+  const { service } = registrationOf(command);
+  const paths = pathsOf(command.opts<PathFlags>(), context);
   const { projectAmong } = await import('./project-stacks.ts');
   const project = await projectAmong(stacks, cluster, paths, context);
-  if (project.stacks.length === 1) return project.stacks[0];
+  if (project.stacks[0] !== undefined && project.stacks.length === 1) return project.stacks[0];
   if (service?.ifAmbiguous === 'useProjectName' && project.stacks.includes(project.name)) return project.name;
   const choices = project.stacks.map((stack) => `${stack}_${given}`).join(' or ');
   throw badInput(printable(`${key} matches services of several stacks in ${cluster}. Specify ${choices}.`));
