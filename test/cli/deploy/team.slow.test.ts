@@ -185,6 +185,48 @@ describe('a stack whose controller keeps its release', () => {
     expect([code, timeout()], output).toEqual([0, '20m']);
   });
 
+  it.each(['a pipeline has released', 'has changed after its release'])(
+    "gets main's entry again after the squash of an older branch that %s",
+    async (kind) => {
+      const { ana, clone, runner, spec } = await aReleasedTeam();
+      const env = { SKEP_PIPELINE: 'true' };
+      const timeout = () => spec().spec.stacks?.[0]?.timeout;
+      const ben = clone('ben');
+      await ana.commit('Wait longer', { 'clusters/demo.yaml': withTimeout(ana.read('clusters/demo.yaml'), 20) });
+      await ana.deploy();
+      ben.git('checkout', '-b', 'hotfix');
+      await ben.commit('Repair it', { 'compose.yaml': composeWith(1) });
+      ben.git('push', 'origin', 'hotfix');
+      if (kind === 'a pipeline has released')
+        await clone('ci', '--depth=1', '--branch=hotfix').deploy({ env, isReplacing: true });
+      else {
+        await ben.deploy({ isReplacing: true });
+        await ben.commit('Explain it', { 'compose.yaml': `# Repaired.\n${composeWith(1)}` });
+      }
+      expect(timeout()).not.toBe('20m');
+      await ana.commit('Squash the repair', { 'compose.yaml': ben.read('compose.yaml') });
+      ana.git('push');
+      const { code, output } = await runner().deploy({ env });
+      expect([code, timeout()], output).toEqual([0, '20m']);
+    },
+  );
+
+  it('advises --replace to the job of an amended commit that edits the entry again', async () => {
+    const { ana, runner, spec } = await aReleasedTeam();
+    const env = { SKEP_PIPELINE: 'true' };
+    const edit = (minutes: number) => ({ 'clusters/demo.yaml': withTimeout(ana.read('clusters/demo.yaml'), minutes) });
+    await ana.commit('Wait longer', edit(20));
+    ana.git('push');
+    await runner().deploy({ env });
+    ana.write(edit(30));
+    ana.git('commit', '--all', '--amend', '--no-edit');
+    ana.git('push', '--force');
+    expect(await runner().deploy({ env })).toEqual({ code: 1, output: expect.stringContaining('add --replace') });
+    expect(spec().spec.stacks?.[0]?.timeout).toBe('20m');
+    const { code, output } = await runner().deploy({ env, isReplacing: true });
+    expect([code, spec().spec.stacks?.[0]?.timeout], output).toEqual([0, '30m']);
+  });
+
   it("gets main's entry again when a directory releases an older branch, and then its rebase", async () => {
     const { ana, spec } = await aReleasedTeam();
     ana.git('branch', 'feature');

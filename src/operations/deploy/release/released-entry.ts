@@ -1,4 +1,4 @@
-import { isAncestor } from '../../../base/ask-git.ts';
+import { gitLines, isAncestor } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import type { StackSource } from '../../../model/stack-source.ts';
 import { fetchCommit } from '../../../spec-files/git-history.ts';
@@ -16,9 +16,12 @@ export async function isInRelease(commit: string, current: StackSource | null, s
   const { root, head } = await readWorkTree(source, caller);
   if (!root || !head) return false;
   if (await isAncestor(root, commit, released, caller)) return true;
-  // A pipeline's clone lacks the commits of a squashed branch.
-  if (!current.branch || !(await hasChanges(root, head.commit, current.branch, caller))) return false;
-  return (
-    commit === released || ((await fetchCommit(root, released, caller)) && isAncestor(root, commit, released, caller))
-  );
+  // The merge fetches a shallow clone's history in steps, and then asks again. A commit would come with all of its own.
+  if (!(await isShallow(root, caller)) && (await fetchCommit(root, released, caller)))
+    return isAncestor(root, commit, released, caller);
+  // The released commit may exist only in the clone that released it.
+  return commit === released && current.branch !== undefined && hasChanges(root, head.commit, current.branch, caller);
 }
+
+const isShallow = async (root: string, caller: Caller): Promise<boolean> =>
+  (await gitLines(root, ['rev-parse', '--is-shallow-repository'], caller))?.[0] === 'true';
