@@ -191,6 +191,8 @@ export function returnSteps({ metadata, status }: StatusFile, service: string, s
     sharedWith: sharedWith ?? services.filter((name) => name !== service),
   });
   const time = formatUtcTime(until);
+  const unreachable = status.volumes?.find(({ state, users }) => state === 'Unreachable' && users.includes(service));
+  const fencing = unreachable ? `. If ${unreachable.node} is still serving clients, shut it down first` : '';
   // The backup of a service that shares the volumes has this one's data too.
   const { snapshot, service: backedUp = service } =
     [service, ...services]
@@ -204,7 +206,7 @@ export function returnSteps({ metadata, status }: StatusFile, service: string, s
       : backup && `${backup} older`;
   return [
     `Return ${service} to the files that its move set aside on ${node}, which have all writes up to ${time}${comparison && !source.isDiverged ? `. ${comparison}` : ''}`,
-    `Stop ${group}, swap in those files, and restart on ${node}. Clients are disconnected`,
+    `Stop ${group}, swap in those files, and restart on ${node}. Clients are disconnected${fencing}`,
     `${service} loses all changes made after ${time}. Its current data is kept, if its node still exists${source.isDiverged ? `. Note that ${describeDivergence(service, source)}` : ''}`,
     ...(undoImage !== undefined && Date.parse(replacedAt) > until
       ? ['Run the major version that wrote those files again. Revert the compose file too']

@@ -148,12 +148,16 @@ function remediesOf(
     ];
   }
   const { lacksBackup } = shortfall ?? {};
+  // A move back would wait for that node without a limit, and the return would wait for the move.
+  const refusesWork =
+    situation.data?.helper.ok === false && record.backups?.work?.machine === nodeNamed(to, situation)?.machine.id;
   return [
     commandStep(
       'find and fix the cause: ',
       lacksBackup ? SKEP.listBackups(cluster, lacksBackup) : SKEP.explain(cluster, service),
     ),
-    checkMove(service, from, situation).ok &&
+    !refusesWork &&
+      checkMove(service, from, situation).ok &&
       commandStep('or move the current data back: ', SKEP.move(cluster, service, from)),
     returnStep('or', cluster, service, files),
   ];

@@ -411,6 +411,10 @@ describe('a destination that refuses data work after the switch', () => {
     await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.to as MachineId);
     await shop.wait(7 * 60_000);
     expect(shop.hold()?.why).toContain('Permission denied');
+    // A move back would wait for the same node, and block the return.
+    expect(shop.hold()?.nextSteps?.map(({ command }) => command)).not.toContain(
+      SKEP.move('demo', 'shop_db', shop.from),
+    );
     await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.to as MachineId, false);
     await shop.untilReady();
   });
@@ -425,6 +429,13 @@ describe('a destination that is only partitioned', () => {
     await shop.sim.acts.heal(shop.sim.cluster, shop.to as MachineId);
     await shop.untilReady();
     expect(shop.machines()).not.toContain(shop.from);
+  });
+
+  it('may still accept writes, so the return says to shut it down', async () => {
+    const shop = await afterSwitch();
+    await shop.sim.acts.cutOff(shop.sim.cluster, shop.to as MachineId);
+    await runAdvice(await shop.untilDown(), shop.back, shop.type);
+    expect(said(shop.cli).replace(/\s+/g, ' ')).toContain(`If ${shop.to} is still serving clients, shut it down first`);
   });
 });
 
