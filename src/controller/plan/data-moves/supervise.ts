@@ -1,4 +1,5 @@
 import type { Move, MoveOrder } from '../../../model/data/move.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { nodeNamed } from '../data/users.ts';
 import { isFinishingWithoutSource, isRepeatingFinalCopy } from '../moves/failed-source.ts';
 import { runningJob } from '../moves/moves.ts';
@@ -17,6 +18,9 @@ export function superviseMove(move: Move, situation: LiveSituation): MoveOrder |
   const cancel = (why: string): MoveOrder => ({ kind: 'cancel', why });
   const abort = isAborted(record);
   if (abort) return { kind: 'abort', why: `the rollout was aborted by ${abort.by}` };
+  // The switch is observed one reconciliation before the next phase is recorded.
+  const service = swarm.services.find(({ name }) => name === move.service);
+  if (move.isWhole && service && pinnedNodeFromConstraints(service) === move.to) return undefined;
   if (isFinishingWithoutSource(move, situation) || isRepeatingFinalCopy(move, situation)) return undefined;
   if (!source || hasFailed(source)) return cancel(`${move.from} has failed or is being terminated`);
   if (!destination?.member || hasFailed(destination)) return cancel(`${move.to} has failed or is being removed`);
