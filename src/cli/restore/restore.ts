@@ -113,12 +113,13 @@ async function proposeRestores(
   list: () => Promise<readonly Snapshot[]>,
   now: number,
 ): Promise<Proposal> {
-  const { planned, skipped } = await planRestores(file, service, flags, list);
+  const { planned, skipped, move } = await planRestores(file, service, flags, list);
   const { dropDatabases, ignoreErrors } = flags;
   const left = leftAsIs(planned, file.status);
   return {
     steps: [
       ...restoreSteps(file.metadata.name, planned, flags, now),
+      ...(move ? [`Do not restore ${move.services.join(', ')}: ${move.reason}`] : []),
       ...leftAsIsSteps(left),
       ...planned.flatMap(({ backup, snapshot }) => moveSourceSteps(file, backup.service, snapshot.at)),
     ],

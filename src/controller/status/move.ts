@@ -8,6 +8,7 @@ import { pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
 import { keptSnapshotOf } from '../../model/problems/recovery-steps.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import { isStoppedByMove } from '../plan/moves/move.ts';
 import type { StatusInput } from './status-input.ts';
 
 /** How long the status shows a finished move. */
@@ -17,7 +18,8 @@ const FINISHED_MOVE_VISIBLE_MS = 24 * 3_600_000;
 export function moveOf({ record, observed }: StatusInput): Pick<ClusterStatus, 'move'> {
   const move = record?.backups?.move;
   if (!record?.backups || !move) return {};
-  const keptSnapshot = keptSnapshotOf(record.backups);
+  const isDelivering = move.finalVersion !== undefined && isStoppedByMove(move);
+  const keptSnapshot = isDelivering ? move.copied?.id : keptSnapshotOf(record.backups);
   // The prompt of a restore names the snapshot.
   const isNeeded = keptSnapshot && servicesInMove(move).some((name) => record.backups?.services[name]);
   if (move.phase === 'over' && observed.now - move.since > FINISHED_MOVE_VISIBLE_MS && !isNeeded) return {};

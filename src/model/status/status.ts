@@ -63,7 +63,7 @@ const move = z.strictObject({
     .string()
     .optional()
     .describe(
-      'The final snapshot of a move that has ended or was canceled; present until the next backup or restore of its services',
+      'The final snapshot of the move; present from its upload until the next backup or restore of its services',
     ),
 });
 

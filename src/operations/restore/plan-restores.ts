@@ -5,7 +5,7 @@ import type { StatusFile } from '../../model/status/status.ts';
 import { activeRestoreOf, type ServiceBackup } from '../../report/service-backup.ts';
 import { chooseSnapshot, type SnapshotChoice, type SnapshotQuery } from './choose-snapshot.ts';
 import { anonymousVolumeReason, type RestoredMounts, restoredMountsOf } from './mounts.ts';
-import { covers, selectServices, targetNode, widestFirst } from './select-services.ts';
+import { covers, finishingMoveFrom, selectServices, targetNode, widestFirst } from './select-services.ts';
 
 export interface RestoreQuery extends SnapshotQuery {
   readonly to?: string;
@@ -22,7 +22,7 @@ export interface PlannedRestore extends SnapshotChoice {
 
 /**
  * Chooses the snapshot, the mounts and the node for each selected service. `skipped` has the reason for each service that
- * cannot be restored.
+ * cannot be restored, and `move` has those that need no restore.
  * @param list returns all snapshots of the source cluster
  */
 export async function planRestores(
@@ -30,7 +30,11 @@ export async function planRestores(
   service: string | undefined,
   query: RestoreQuery,
   list: () => Promise<readonly Snapshot[]>,
-): Promise<{ readonly planned: readonly PlannedRestore[]; readonly skipped: readonly string[] }> {
+): Promise<{
+  readonly planned: readonly PlannedRestore[];
+  readonly skipped: readonly string[];
+  readonly move: ReturnType<typeof finishingMoveFrom>;
+}> {
   const { status } = file;
   const planned: PlannedRestore[] = [];
   const isCovered = (backup: ServiceBackup) => planned.some((entry) => covers(entry.backup, backup, status));
@@ -45,7 +49,11 @@ export async function planRestores(
       planned.push({ ...choice.value, backup, mounts, to: targetNode(backup, query.to, status) });
     }
   }
-  return { planned, skipped: [...problems].flatMap(([backup, problem]) => (isCovered(backup) ? [] : problem)) };
+  return {
+    planned,
+    skipped: [...problems].flatMap(([backup, problem]) => (isCovered(backup) ? [] : problem)),
+    move: service === undefined ? finishingMoveFrom(query.lostNode, status) : null,
+  };
 }
 
 /** A second restore would replace the result of the first, and `--undo` would then no longer reach the original data. */

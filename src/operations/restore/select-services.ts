@@ -16,6 +16,21 @@ import { observedServices } from './mounts.ts';
 
 const UP: readonly NodeStatus['state'][] = ['ready', 'leader', 'draining', 'drained', 'paused'];
 
+/**
+ * The move from a lost node whose final copy is uploaded, and which has not ended. A restore of its services would wait for
+ * it, and then replace the delivered data with an older backup.
+ */
+export function finishingMoveFrom(
+  lostNode: string | undefined,
+  { move }: ClusterStatus,
+): { readonly services: readonly string[]; readonly reason: string } | null {
+  if (!move?.keptSnapshot || move.state !== 'Away' || move.from !== lostNode) return null;
+  return {
+    services: [move.service, ...(move.with ?? [])],
+    reason: `the move of ${move.service} to ${move.to} has not ended, and its final copy has later writes than any backup`,
+  };
+}
+
 export function selectServices(
   file: StatusFile,
   service: string | undefined,
@@ -32,9 +47,13 @@ export function selectServices(
       const dataNodes = [...new Set(backups.flatMap(({ node }) => node ?? []))].join(', ') || 'none';
       throw badInput(`${lostNode} holds no data of ${service ?? 'a backed-up service'} (allowed: ${dataNodes})`);
     }
-    if (!isUp(lostNode)) return onLostNode;
+    const move = service === undefined ? finishingMoveFrom(lostNode, file.status) : null;
+    const lost = onLostNode.filter((backup) => !move?.services.includes(backup.service));
+    if (move && lost.length === 0)
+      throw new CliError(`nothing was restored: ${move.reason}. To follow that move, run: ${SKEP.status(name)}`);
+    if (!isUp(lostNode)) return lost;
     // The server may have been reinstalled, or replaced under the same name.
-    const withoutData = onLostNode.filter(({ state, notRestored }) => state === 'AwaitingRestore' || notRestored);
+    const withoutData = lost.filter(({ state, notRestored }) => state === 'AwaitingRestore' || notRestored);
     if (withoutData.length > 0) return withoutData;
     throw new CliError(
       `${lostNode} is up, so its data is newer than any backup. ${offerCommand('To restore a service anyway', SKEP.restore(name, first.service))}`,

@@ -78,6 +78,44 @@ describe('a source that fails after the final copy', () => {
     repair();
     await shop.untilPhase('over');
     expect([shop.move()?.why, shop.pin(), shop.tasksOf('shop_db').length]).toEqual([undefined, destination, 1]);
+    expect([...shop.seen.holds].filter((hold) => hold.includes('was canceled'))).toEqual([]);
+  });
+
+  it('does not lose the moving data to the restore that is advised for its other services', async () => {
+    const shop = await aRollout({ ...DATABASE, web: app('uploads', labelled(FILES)) });
+    shop.start();
+    await shop.untilPhase('last-bring');
+    const repair = shop.override('last-bring', null);
+    await shop.sim.acts.removeMachine(shop.sim.cluster, shop.source);
+    await shop.wait(3 * MINUTE);
+    const restore = SKEP.restoreLostNode('demo', shop.source);
+
+    const cautious = await createCliBeside(shop.sim, { answer: 'no' });
+    await cautious.run('restore', 'demo', 'shop_web', '--to', shop.destination());
+    expect.soft(said(cautious).replace(/\s+/g, ' ')).toContain(`The snapshot ${shop.move()?.copied?.id}`);
+
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    const steps = problemsOf(shop.status()).find(({ reason }) => reason === 'ServiceDown')?.nextSteps ?? [];
+    await runAdvice(steps, restore, async (line) =>
+      expect(await cli.run(...line.split(' ').slice(1), '--no-wait'), said(cli)).toBe(0),
+    );
+    expect.soft(said(cli)).toContain('Do not restore shop_web');
+    repair();
+    await shop.wait(3 * MINUTE);
+    expect(shop.status().backupRequests).toMatchObject([{ service: 'shop_db', state: 'Succeeded' }]);
+    expect([shop.pin('shop_web'), shop.tasksOf('shop_web').length]).toEqual([shop.destination(), 1]);
+  });
+
+  it('leaves skep restore --lost-node nothing to restore if it has only the moving service', async () => {
+    const shop = await aRollout();
+    shop.start();
+    await shop.untilPhase('last-bring');
+    shop.override('last-bring', null);
+    await shop.sim.acts.removeMachine(shop.sim.cluster, shop.source);
+    await shop.wait(3 * MINUTE);
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    expect(await cli.run('restore', 'demo', '--lost-node', shop.source, '--no-wait')).toBe(1);
+    expect(said(cli)).toContain('later writes than any backup');
   });
 
   it.each([
