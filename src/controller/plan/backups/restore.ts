@@ -1,11 +1,11 @@
 import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
+import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isReturn, isUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { lastingServicesOf } from '../data/users.ts';
 import { describeSkippedErrors, withDumpErrors } from './dump-errors.ts';
 import { servicesToStop, sharersToStop } from './restore-group.ts';
 import {

@@ -65,19 +65,6 @@ export const isRetained = ({ labels }: ServiceView, { desired: { spec } }: LiveS
 export const holdsData = ({ isJob, isGlobal, isDiscarded: isDisposable }: DataUser): boolean =>
   !isJob && !isGlobal && !isDisposable;
 
-/** Whether all replicas have exited with 0, and Docker does not restart them. */
-export const hasCompleted = ({ replicas, done, deployment }: ServiceView): boolean =>
-  (deployment?.done ?? done ?? 0) >= (replicas ?? 1);
-
-/** The services whose tasks must last. Those that exit on purpose are exempt if another one can show that the data works. */
-export function lastingServicesOf(group: readonly ServiceView[]): readonly ServiceView[] {
-  const lasting = group.filter((service) => {
-    const { database, otherDatabase } = userOf(service);
-    return database || otherDatabase || !(hasCompleted(service) || service.deployment?.recycling?.isExpected);
-  });
-  return lasting.length > 0 ? lasting : group;
-}
-
 /** What the node lists under this name. Empty too if its engine did not respond. */
 export const itemsOf = ({ machine }: Pick<Node, 'machine'>, source: string) =>
   (machine.localData ?? []).filter(

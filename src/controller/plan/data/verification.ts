@@ -1,5 +1,6 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import { backsUp, userOf } from '../../../model/data/data-users.ts';
+import { hasCompleted, lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { type MoveSource, moveSourceOf } from '../../../model/data/move-source.ts';
 import type { VolumeCopy } from '../../../model/data/volumes.ts';
 import { sha256 } from '../../../model/hash.ts';
@@ -18,7 +19,7 @@ import { underReplicatedServices } from '../rollout/pace.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
 import { areFilesGone, type FollowedMove, movesFrom } from './unverified-moves.ts';
-import { discardsData, hasCompleted, lastingServicesOf, nodeNamed } from './users.ts';
+import { discardsData, nodeNamed } from './users.ts';
 
 /**
  * Verifies a move: its source keeps the files as of the stop, and may be removed only once the services have worked on

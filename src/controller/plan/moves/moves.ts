@@ -1,12 +1,12 @@
 import { fail } from '../../../base/result.ts';
 import type { BackupsRecord } from '../../../model/data/backups.ts';
+import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { lastRequestOf, type Move, type MoveOrder, servicesInMove } from '../../../model/data/move.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { lastingServicesOf } from '../data/users.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
