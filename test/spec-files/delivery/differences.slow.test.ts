@@ -82,6 +82,44 @@ describe('a release', () => {
     },
   );
 
+  it('does not undo the parts of a repository whose commits it has merged and reverted', async () => {
+    const { controller, shop } = await aShop();
+    const blog = controller.clone('shop');
+    blog.git('remote', 'set-url', 'origin', 'file:///blog');
+    blog.commit({ blog: 1 });
+    await blog.release('blog');
+    shop.commit({ engine: 2, mon: 2 });
+    await shop.release();
+    blog.git('pull', '--no-rebase', '--no-edit', shop.directory, 'main');
+    blog.git('revert', '--no-edit', '--mainline=1', 'HEAD');
+    const result = await blog.release('blog');
+    expect(result).toEqual(note(/not change engine \(sent by shop.*stacks.mon \(sent by shop/));
+    expect(controller.versions()).toMatchObject({ engine: 2, mon: 2 });
+    expect(await blog.differences()).toContain('would undo that for engine, stacks.mon');
+    await runAdvice(result.output, 'skep push demo', () => blog.push());
+    expect(controller.versions()).toMatchObject({ engine: 1, mon: 1 });
+  });
+
+  it('does not remove a setting of the repository that it was cloned from', async () => {
+    const { controller } = await aShop();
+    const blog = controller.clone('shop');
+    blog.git('remote', 'set-url', 'origin', 'file:///blog');
+    blog.commit({ engine: undefined, blog: 1 });
+    expect([await blog.release('blog'), controller.versions().engine]).toEqual([note(/not change engine/), 1]);
+  });
+
+  it("reverts a setting that a contributor's fork has pushed", async () => {
+    const { controller, shop } = await aShop();
+    const fork = controller.clone('shop');
+    fork.git('remote', 'set-url', 'origin', 'file:///fork');
+    fork.commit({ engine: 2 });
+    await fork.push();
+    expect(controller.versions().engine).toBe(2);
+    shop.git('pull', '--ff-only', fork.directory, 'main');
+    shop.git('revert', '--no-edit', 'HEAD');
+    expect([await shop.release(), controller.versions().engine]).toEqual([SILENT, 1]);
+  });
+
   it('does not repeat a reverted setting because its copy is committed late', async () => {
     const { controller, shop, blog } = await threeProjects();
     for (const engine of [2, 1]) {

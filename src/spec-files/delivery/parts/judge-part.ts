@@ -67,7 +67,12 @@ export async function createJudge(
     caller,
     unlisted.flatMap((part) => originOf(part).commit ?? []),
   );
-  const { ownerOf, senderOf, hasOwnAddress } = await ownershipOf(releases, isAncestor, paths.specs, caller);
+  const { ownerOf, senderOf, hasOwnAddress, isFromOtherOwner } = await ownershipOf(
+    releases,
+    isAncestor,
+    paths.specs,
+    caller,
+  );
   // A runner may keep its state directory between the jobs of all branches.
   const isPipeline = caller.env.SKEP_PIPELINE === 'true';
   const lastMerge = isPipeline ? null : await readLastMerge(cluster, paths);
@@ -177,6 +182,8 @@ export async function createJudge(
       return isOwn ? null : 'removesUnowned';
     }
     if (mine !== ABSENT && !origin.earlier.includes(mine)) return null;
+    const entries = isEntry ? [part] : [...partsOf(remote).keys()].filter((name) => stackOf(name) !== null);
+    if (isFromOtherOwner(origin, entries.map(originOf))) return 'undoesOther';
     if (isEntry) return owner === 'other' && sender === 'other' ? 'undoesOther' : null;
     // An unknown sender may be another repository, unless all entries are this one's.
     const isOther =

@@ -80,5 +80,12 @@ export async function ownershipOf(
     return overlaps(owner?.length ? owner : release ? addressesOf(release.origin) : [], own);
   }
 
-  return { ownerOf, senderOf, hasOwnAddress };
+  /**
+   * Whether a part came from another address that has one of these entries. Having the sender's commit then proves nothing: a repository
+   * that began as its clone, or that merges its branch, has that too.
+   */
+  const isFromOtherOwner = ({ repository }: PartOrigin, entries: readonly PartOrigin[]): boolean =>
+    !overlaps(repository, own) && entries.some(({ owner = [] }) => overlaps(owner, repository));
+
+  return { ownerOf, senderOf, hasOwnAddress, isFromOtherOwner };
 }
