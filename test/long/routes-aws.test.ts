@@ -36,10 +36,6 @@ beforeAll(async () => {
     await writeFile(join(specs, `${name}.pem`), generatePlaceholder(`${name}.test`), { mode: 0o600 });
   const fields = [
     set('https', { image: CADDY }),
-    set(
-      'aws.network.allow',
-      [80, 443].map((port) => ({ port, from: ['0.0.0.0/0'] })),
-    ),
     set('stacks', [{ name: 'shop', compose: ['shop.json'], routes: [to('shop')] }]),
   ].join(' ');
   await aws.run(
