@@ -129,7 +129,10 @@ describe('without a controller, a node serves a route that its proxy does not bo
   it('after it has joined the swarm', async () => {
     const token = await site.cluster.swarm('swarm', 'join-token', '--quiet', 'worker');
     const manager = await site.cluster.swarm('info', '--format', '{{.Swarm.NodeAddr}}');
+    const oldId = await onWorker('info', '--format', '{{.Swarm.NodeID}}');
     await onWorker('swarm', 'leave');
+    // The old entry stays Ready for some seconds. Docker never finishes an update that starts with its task.
+    await site.cluster.swarm('node', 'rm', '--force', oldId);
     await eventually('its volume is gone', 120_000, () => onWorker('volume', 'rm', '--force', 'skep-edge'));
     await onWorker('swarm', 'join', '--token', token, `${manager}:2377`);
     await untilCurrent();
