@@ -234,6 +234,19 @@ describe('the advice for a checkout that differs', () => {
     expect([await shop.differences(), controller.file(MON_FILE)]).toEqual(['', wikiWith(2)]);
   });
 
+  it("is a release for a released stack's newer entry, whose code a push does not send", async () => {
+    const { controller, shop } = await aShop();
+    const previous = controller.clone('shop');
+    shop.commit({ shop: 2, staging: 1 });
+    await shop.release();
+    await previous.release('shop', true);
+    const lines = await shop.differences();
+    expect(lines).toMatch(/A push sends no code.*first run skep deploy .*skep push demo$/);
+    await runAdvice(lines, SKEP.deploy('demo', 'shop'), () => shop.release());
+    await runAdvice(lines, SKEP.deploy('demo', 'staging'), () => shop.release('staging'));
+    expect([controller.versions(), await shop.differences()]).toEqual([shop.versions(), '']);
+  });
+
   it('is a pull for a clone that is behind, and only that once it has fetched', async () => {
     const { controller, shop } = await aShop();
     const behind = controller.clone('shop');

@@ -38,6 +38,8 @@ export interface CheckoutDifference extends Sent {
   readonly isPushed: boolean;
   /** The checkout lacks this part or file. */
   readonly isAbsent: boolean;
+  /** The entry of a released stack, which differs in more than its images. It may not fit the code that the controller has. */
+  readonly mayNeedCode?: boolean;
 }
 
 export interface CheckoutComparison {
@@ -58,7 +60,9 @@ export async function compareCheckout(specs: TwoSpecs, paths: Paths, caller: Cal
     const remedy = remedyOf(decision, specs);
     if (!remedy) return [];
     const isAbsent = !partsOf(specs.local).has(part);
-    return { part, origin, remedy, blocksPush: outcome === 'refuse', isPushed: outcome === 'send', isAbsent };
+    const mayNeedCode = isReleased(entryIn(specs.local, stackOf(part) ?? '')) && hasOtherChoices(decision, specs);
+    const [blocksPush, isPushed] = [outcome === 'refuse', outcome === 'send'];
+    return { part, origin, remedy, blocksPush, isPushed, isAbsent, mayNeedCode };
   });
   const [isInHead, isInUpstream] = [
     ancestryOf(paths.specs, caller),
@@ -75,6 +79,9 @@ export async function compareCheckout(specs: TwoSpecs, paths: Paths, caller: Cal
   return { differences, takeCommand: await saveTaken(taken, merge, paths), isIncomplete: merge.isIncomplete };
 }
 
+const hasOtherChoices = ({ part, origin }: Sent, { local }: Pick<TwoSpecs, 'local'>): boolean =>
+  choicesOf(versionOf(partsOf(local), part)) !== choicesOf(origin.version);
+
 /** Null for the entry of another repository that the file does not list. */
 function remedyOf(
   { part, verdict, outcome, doubt, sender, owner, origin }: Decision,
@@ -89,8 +96,7 @@ function remedyOf(
   const isOwnRelease =
     stack !== null && owner !== 'other' && [local, remote].every((one) => isReleased(entryIn(one, stack)));
   // A release leaves an entry alone that differs only in its images.
-  const hasOtherChoices = choicesOf(versionOf(partsOf(local), part)) !== choicesOf(origin.version);
-  if (isOwnRelease && hasOtherChoices && origin.commit !== null) return 'replace';
+  if (isOwnRelease && hasOtherChoices({ part, origin }, { local }) && origin.commit !== null) return 'replace';
   return (stack === null ? sender : owner) === 'other' ? 'takeOther' : 'take';
 }
 

@@ -78,9 +78,14 @@ export function describeDifferences(
         .filter(Boolean)
         .join(' ');
     }),
-    ...line('push', (names) => {
+    ...line('push', (names, some) => {
+      const entries = some.filter(({ mayNeedCode }) => mayNeedCode);
+      const releases = entries.map(({ part }) => SKEP.deploy(cluster, stackOf(part) ?? '')).join(' and ');
+      const caveat = releases
+        ? ` A push sends no code. If ${partsIn(entries)} needs this checkout's code, as for a new port or a first release, first run ${releases} in that project's directory.`
+        : '';
       const step = blockers.length > 0 ? `First resolve ${blockers.join(', ')}, and then run` : 'To send your version';
-      return `This checkout is newer than the controller's ${names}. ${step}: ${push}`;
+      return `This checkout is newer than the controller's ${names}.${caveat} ${step}: ${push}`;
     }),
   ];
   const shallow =
