@@ -166,7 +166,7 @@ describe('a release', () => {
     shop.edit({ shop: 2 });
     await shop.release();
     const clone = controller.clone('shop');
-    expect(await clone.release('shop', true)).toEqual(note(/keeps its stacks.shop[^\n]*$/));
+    expect(await clone.release('shop', true)).toEqual(note(/keeps its stacks.shop.*\n.* unwanted.*skep status demo$/));
     expect(await clone.differences()).not.toContain('--replace');
     await copyRevertAndPush(clone);
     expect(controller.versions().shop).toBe(1);

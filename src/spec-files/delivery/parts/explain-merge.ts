@@ -49,7 +49,8 @@ export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files 
   const cluster = local.document.name ?? '';
   const outdated = outdatedPartsOf(merge);
   const reason = outdated.some(({ part }) => partsOf(local).has(part)) ? 'has an earlier version' : 'predates that';
-  const isReplaceable = outdated.some(({ part, origin }) => stackOf(part) === stack && origin.commit !== null);
+  const ownEntry = outdated.find(({ part }) => stackOf(part) === stack);
+  const isReplaceable = ownEntry !== undefined && ownEntry.origin.commit !== null;
   const trimmed = decisions.filter(({ verdict }) => verdict === 'trimmed');
   const protectedBy = (cause: Decision['doubt']) =>
     decisions.filter(({ outcome, doubt }) => outcome === 'protect' && doubt === cause);
@@ -74,6 +75,10 @@ export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files 
       `The controller keeps its ${withSenders(outdated)}, because ${shown} ${reason}. ${takeCommand ? `Pull, or run: ${takeCommand}` : seeStatus}`,
     isReplaceable &&
       `If the controller's entry of ${stack} is unwanted, as from an abandoned branch, replace it with yours: ${SKEP.replaceRelease(cluster, stack ?? '')}`,
+    // Without a copy to offer, the first line names the status.
+    ownEntry?.origin.commit === null &&
+      Boolean(takeCommand) &&
+      `If the controller's entry of ${stack} is unwanted, --replace does not help, because it was sent before it was committed. ${seeStatus}`,
     outdated.length > 0 &&
       isIncomplete &&
       'Warning: this clone is shallow, and git could not fetch more history, so a revert looks like an earlier version. Check out the whole history (on GitHub, with fetch-depth: 0).',
