@@ -240,6 +240,20 @@ describe('a stack whose controller keeps its release', () => {
     expect([code, spec().spec.stacks?.[0]?.timeout], output).toEqual([0, '20m']);
   });
 
+  it("writes a new route to a file that has reverted its copy of another repository's https", async () => {
+    const { ana, clone } = await aReleasedTeam();
+    const blog = clone('blog');
+    blog.git('remote', 'set-url', 'origin', 'file:///blog');
+    blog.git('checkout', '--orphan', 'blog');
+    const compose = composeWith(0).replace('shop', 'blog');
+    await blog.commit('Start the blog', { 'clusters/demo.yaml': specOf('demo'), 'compose.yaml': compose, '.env': '' });
+    await ana.deploy({ routes: ['shop.test=web:8080'], acmeEmail: 'ana@shop.test' });
+    await blog.commit('Copy', { 'clusters/demo.yaml': `${specOf('demo')}  https: {acme: {email: ana@shop.test}}\n` });
+    blog.git('revert', '--no-edit', 'HEAD');
+    const { code, output } = await blog.deploy({ routes: ['blog.test=web:8080'] });
+    expect([code, blog.read('clusters/demo.yaml')], output).toEqual([0, expect.stringContaining('blog.test')]);
+  });
+
   it('names an image and a domain, although its env file has them as values', async () => {
     const cloud = (tag: number) => ({ 'compose.yaml': composeWith(0, `  app: {image: "nextcloud:${tag}"}\n`) });
     const { ana } = await aReleasedTeam({ ...cloud(30), '.env': 'DB_PASSWORD=nextcloud\nAPP_HOST=shop.test\n' });

@@ -32,7 +32,8 @@ export function localSpecAfter({ base, local, merge }: SpecChoice, text: string)
   const edited = editParts(local, new Map(changes));
   if (edited?.document.spec) return edited;
   // A new route may need the controller's `https`.
-  const outdated = outdatedPartsOf(merge).map(({ part }) => part);
+  const undone = merge.decisions.filter(({ outcome, doubt }) => outcome === 'protect' && doubt === 'undoesOther');
+  const outdated = [...outdatedPartsOf(merge), ...undone].map(({ part }) => part);
   const updated = editParts(local, new Map([...pickParts(sent, outdated), ...changes]));
   return updated?.document.spec ? updated : local;
 }
