@@ -52,7 +52,7 @@ describe('a release that sends the entry of a stack with files', () => {
     shop.write(MON_FILE, stackWith(1, 'd.conf'));
     editEntry(shop);
     expect([(await shop.release()).output, controller.file(CONFIG)]).toEqual(['', '']);
-    expect(shop.planned()).toContain(`file ${CONFIG}`);
+    expect(shop.planned()).toContain(`file ${CONFIG}: removed`);
   });
 });
 

@@ -46,7 +46,7 @@ export async function projectAfterRelease(
 }
 
 interface SpecFileChoice {
-  /** Relative to the specs directory. */
+  /** Each by its path in the specs directory, with a note if the release removes it. */
   readonly sent: readonly string[];
   readonly kept: KeptFiles;
 }
@@ -72,7 +72,8 @@ export async function chooseSpecFiles(
     const isSent = (path: string): boolean => after[path] !== pushed.files[path];
     const originOf = originsIn(pushed, remote);
     const kept = differing.flatMap((path) => (isSent(path) ? [] : { part: specsPath(path), origin: originOf(path) }));
-    return { sent: differing.filter(isSent).map(specsPath), kept: { differing: kept } };
+    const sent = differing.filter(isSent).map((path) => `${specsPath(path)}${path in after ? '' : ': removed'}`);
+    return { sent, kept: { differing: kept } };
   } catch (error) {
     // A file that cannot be sent stops only the release that would send it, at its publication.
     if (!(error instanceof CliError)) throw error;
