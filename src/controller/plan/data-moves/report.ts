@@ -13,7 +13,7 @@ import { reachableNode } from '../backups/data-nodes.ts';
 import { currentCopies } from '../data/current-copies.ts';
 import { nodeNamed } from '../data/users.ts';
 import { type Verification, verificationsIn } from '../data/verification.ts';
-import { localDataAdvice, protectedDataOn } from '../drains/local-data.ts';
+import { hasMoveSource, localDataAdvice, protectedDataOn } from '../drains/local-data.ts';
 import { checkMove, isMoveInProgress } from '../moves/moves.ts';
 import type { Node } from '../nodes.ts';
 import { isEmpty, isLive, type LiveSituation, type PartialPlan, type Situation } from '../situation.ts';
@@ -63,7 +63,13 @@ function reportOf(
 ): Hold | Wait | null {
   const { nodes, record, swarm } = situation;
   const node = nodes.find(({ machine }) => machine.id === hold.machine);
-  if (!hold.purpose || !node?.member) return hold;
+  const { purpose } = hold;
+  if (!purpose || !node) return hold;
+  const isNodeOnly = hasMoveSource(situation);
+  const adviceWith = (moves: readonly Advice[]) =>
+    localDataAdvice(record.cluster, node, swarm, purpose, moves, isNodeOnly);
+  const withoutMoves = isNodeOnly ? { ...hold, ...adviceWith([]) } : hold;
+  if (!node.member) return withoutMoves;
   const { hostname, state } = node.member;
   const obstacles = sources.get(node.machine.id);
   if (obstacles?.length === 0 && state !== 'down' && node.machine.state !== 'stopped') return null;
@@ -74,11 +80,11 @@ function reportOf(
   const report =
     (hasFailed || hasOnlyMovedData(node, situation)) && verificationReport(verifications, node, hold.what, situation);
   if (report) return report;
-  if (state !== 'ready' || node.machine.engine === null) return hold;
+  if (state !== 'ready' || node.machine.engine === null) return withoutMoves;
   return {
     ...hold,
     ...(obstacles && { why: `${hold.why}; the rollout cannot move it: ${obstacles.join('; ')}` }),
-    ...localDataAdvice(record.cluster, node, swarm, hold.purpose, moveAdvice(node, held, situation)),
+    ...adviceWith(moveAdvice(node, held, situation)),
   };
 }
 

@@ -1,5 +1,6 @@
 import { AWS_CLI, REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import { userOf } from '../../../model/data/data-users.ts';
+import { moveSourceOf } from '../../../model/data/move-source.ts';
 import { normalizeSource } from '../../../model/data/volumes.ts';
 import type { Desired } from '../../../model/desired.ts';
 import { type Advice, clearedBy, commandStep, losingData, prefixed, safestFirst } from '../../../model/diagnosis.ts';
@@ -59,6 +60,7 @@ export function localDataHold(
 /**
  * The next steps of `localDataHold`.
  * @param moves the steps that take the data to another node. A replacement then offers only one way to discard it
+ * @param isNodeOnly omits the ways to discard the data that also affect other nodes
  */
 export function localDataAdvice(
   cluster: string,
@@ -66,12 +68,13 @@ export function localDataAdvice(
   swarm: Pick<SwarmView, 'services' | 'tasks'> | null,
   intent: 'remove' | 'replace',
   moves: readonly Advice[] = [],
+  isNodeOnly = false,
 ): Pick<Hold, 'release' | 'nextSteps'> {
   const protectedData = protectedDataOn(machine, member, swarm?.services ?? [], swarm);
   const users = [...new Set(protectedData.flatMap(({ service }) => service ?? []))];
   // The label on a service that now runs elsewhere, or the setting on the pool, would also unprotect its live data.
-  const services = users.filter((name) => !runsOnlyElsewhere(name, member, swarm));
-  const mayDiscardPool = machine.pool !== MANAGERS && services.length === users.length;
+  const services = users.filter((name) => !isNodeOnly && !runsOnlyElsewhere(name, member, swarm));
+  const mayDiscardPool = !isNodeOnly && machine.pool !== MANAGERS && services.length === users.length;
   const listed = services.slice(0, MAX_LISTED_ITEMS);
   const discards = [
     ...(member ? [commandStep(DELETION, REMEDIATION_COMMANDS.discardNodeData(cluster, member.hostname))] : []),
@@ -91,6 +94,10 @@ export function localDataAdvice(
       .map(losingData),
   );
 }
+
+/** Whether a node has the files of an unverified move, which the label on a service or the setting on a pool would discard too. */
+export const hasMoveSource = ({ copies, record, swarm }: Situation): boolean =>
+  copies.some((copy) => moveSourceOf(copy, record, swarm?.services ?? []));
 
 /**
  * Whether the node has, or may have, local data that prevents its removal. False if its pool sets `localData: Discard`.

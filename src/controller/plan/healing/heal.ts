@@ -10,7 +10,7 @@ import type { Wait } from '../../../model/plan.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
-import { localDataHold } from '../drains/local-data.ts';
+import { hasMoveSource, localDataAdvice, localDataHold } from '../drains/local-data.ts';
 import { type LeavingNode, terminatingNodesIn } from '../leaving-nodes.ts';
 import type { Node } from '../nodes.ts';
 import { operatorHold, type Situation } from '../situation.ts';
@@ -101,7 +101,8 @@ function replacementHold(unhealthy: UnhealthyNode, checked: readonly CheckedNode
   if (!hold) return null;
   // No rollout moves the data of an unhealthy node, so this advice is final.
   const { purpose: _, ...final } = hold;
-  return { ...final, ...clearedBy('the node recovers', ...prefixed('or ', hold.nextSteps)) };
+  const { nextSteps } = localDataAdvice(record.cluster, node, swarm, 'replace', [], hasMoveSource(situation));
+  return { ...final, ...clearedBy('the node recovers', ...prefixed('or ', nextSteps)) };
 }
 
 /** The unhealthy nodes and the action for each: start, replace, hold or wait (safety.md 4). */

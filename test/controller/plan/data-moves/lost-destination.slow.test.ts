@@ -439,6 +439,21 @@ describe('a destination that is only partitioned', () => {
   });
 });
 
+describe('the hold of a destination that is down', () => {
+  it.each([
+    ['has set its files aside', false],
+    ['has failed to set its files aside', true],
+  ])('has no step that also discards a source that %s', async (_, failsAside) => {
+    const shop = await afterSwitch(DATABASE, 1, failsAside);
+    await shop.sim.acts.freeze(shop.sim.cluster, shop.to as MachineId);
+    const hold = () => shop.status().holds.find(({ machine }) => machine === shop.to);
+    await shop.until(hold);
+    expect(hold()?.nextSteps?.filter(({ losesData }) => losesData)).toMatchObject([
+      { command: expect.stringContaining(`node update --label-add skep.data=discard ${shop.to}`) },
+    ]);
+  });
+});
+
 describe('skep restore --undo --to', () => {
   it('keeps the data of a destination that works, and refuses any other node than the source', async () => {
     const shop = await afterSwitch();
