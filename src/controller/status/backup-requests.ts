@@ -1,6 +1,7 @@
 import type { RequestRef } from '../../model/data/operation.ts';
 import { pendingRequests } from '../../model/data/requests.ts';
 import { isoTime } from '../../model/iso-time.ts';
+import { describeProblem } from '../../model/problem.ts';
 import { returnPrerequisite } from '../../model/problems/recovery-steps.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { describePhase } from '../plan/backups/outcome.ts';
@@ -15,7 +16,9 @@ export function backupRequestsOf(input: StatusInput): Pick<ClusterStatus, 'backu
   if (!record) return before?.status.backupRequests ? { backupRequests: before.status.backupRequests } : {};
   const { results = [], operation, work } = record.backups ?? {};
   const helper = observed.data?.helper.ok ? observed.data.helper.value : null;
-  const detail = helper && helper.id === work?.id && !helper.result ? (helper.lastError ?? helper.progress) : undefined;
+  const progress =
+    helper && helper.id === work?.id && !helper.result ? (helper.lastError ?? helper.progress) : undefined;
+  const detail = work && observed.data?.helper.ok === false ? describeProblem(observed.data.helper.problem) : progress;
   const phase = operation && `${describePhase(operation)}${detail === undefined ? '' : `: ${detail}`}`;
   const backupRequests = [
     ...results.map((result) =>

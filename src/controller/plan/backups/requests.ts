@@ -264,7 +264,9 @@ function startRestore(
   const state = { phase: 'stage', failures: 0, stopped: {}, data: 'old' } as const;
   const identity = { service: service.name, request, sources, mark: timestampSuffixOf(situation.now) };
   const next = { kind: 'restore', ...identity, ...dataNode, ...times, ...state, ...plan } as const;
-  return { kind: 'start', transition: { next, work: plan.stage ?? null } };
+  // Only recorded work makes skep contact a node. The `stage` phase drops this work before it can start.
+  const probe = isReturn(plan.swap) ? ({ kind: 'discard', sources, mark: identity.mark } as const) : null;
+  return { kind: 'start', transition: { next, work: plan.stage ?? probe } };
 }
 
 /**

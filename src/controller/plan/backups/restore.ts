@@ -4,6 +4,7 @@ import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isReturn, isUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { describeProblem } from '../../../model/problem.ts';
 import type { Step } from '../../../model/step.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { describeSkippedErrors, withDumpErrors } from './dump-errors.ts';
@@ -25,6 +26,8 @@ import {
 
 /** Retry policy for an interrupted `stage`, with exponential backoff. */
 const STAGE_RETRY = { attempts: 3, firstPauseMs: 30_000 };
+/** How long a return waits for its node to accept data work. */
+const PROBE_TIMEOUT_MS = 2 * 60_000;
 /** How long the services may take to stop, and how long a failing swap is repeated. */
 export const MAX_DOWNTIME_MS = 10 * 60_000;
 /** The minimum pause before a swap is repeated. It grows with the downtime. */
@@ -62,12 +65,20 @@ export function advanceRestore(operation: RestoreOperation, input: PhaseInput): 
 /**
  * The `stage` phase: waits until the backup is restored next to the live data, and retries if that was interrupted.
  * Then it determines the services to stop. Any other error, or a change to the service's volumes, fails the restore. An
- * undo has nothing to stage, and continues at once.
+ * undo has nothing to stage, and continues at once. A return first waits for a response from its node, because a swap
+ * that skep cannot observe keeps the services stopped without a limit.
  */
 function stage(operation: RestoreOperation, input: PhaseInput): Transition {
-  const { situation, declared, result } = input;
+  const { situation, declared } = input;
   const { retryAt, ...withoutRetry } = operation;
   if (!declared) return fail(operation, BACKUPS_REMOVED, input);
+  const isOfMove = isReturn(operation.swap);
+  const helper = situation.data?.helper;
+  if (isOfMove && helper?.ok === false)
+    return situation.now - operation.since < PROBE_TIMEOUT_MS
+      ? {}
+      : fail(operation, describeProblem(helper.problem), input);
+  const result = isOfMove ? null : input.result;
   if (retryAt !== undefined)
     return situation.now < retryAt ? {} : { next: withoutRetry, work: operation.stage ?? null };
   if (result === null && operation.stage) return {};
@@ -87,7 +98,6 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   const currentSourceLists = [replacedSourcesOf(service, situation.swarm.services), sourcesOf(service)];
   const excluded = (operation.stage?.kind === 'stage' && operation.stage.exclude) || [];
   // A return has the volumes of all services that moved together.
-  const isOfMove = isReturn(operation.swap);
   if (
     !isOfMove &&
     !currentSourceLists.some((sources) => without(sources, excluded).join() === operation.sources.join())
@@ -166,6 +176,8 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
   const sharers = sharersToStop(result.sharedWith ?? [], operation.stopped, situation.swarm);
   if (Object.keys(sharers).length > 0)
     return { next: { ...enter(operation, 'stop', input), stopped: { ...operation.stopped, ...sharers } }, work: null };
+  const isNodeGone = situation.nodes.every(({ machine }) => machine.id !== operation.machine);
+  if (isNodeGone && isReturnFromElsewhere(operation)) return fail({ ...operation, data: 'old' }, result.problem, input);
   // The scripts of skep 0.6 roll back a failure themselves, unless they are interrupted.
   const isUnchanged = result.isUnchanged || (operation.swap.kind !== 'swap' && !result.isCut && !result.isInUse);
   if (isUnchanged && !result.isInUse) return fail({ ...operation, data: 'old' }, result.problem, input);
@@ -180,10 +192,18 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
     };
     return { next: { ...operation, ...retry }, work: null, steps };
   }
+  // Without an entry, nothing records the mixed data, and `releaseSteps` would start the service on it.
+  if (!situation.record.backups?.services[operation.service] && isReturnFromElsewhere(operation))
+    return fail({ ...operation, data: 'old' }, result.problem, input);
   const isHalfSwapped = data === 'unknown' && Object.keys(operation.stopped).length > 0;
   const failed = fail({ ...operation, data }, result.problem, input);
   return isHalfSwapped ? { ...failed, entry: { ...entry, halfSwappedOn: operation.node } } : failed;
 }
+
+/** Whether the operation is a return whose services have their current data on other nodes, out of the swap's reach. */
+const isReturnFromElsewhere = ({ swap, node, stopped }: RestoreOperation): boolean =>
+  isReturn(swap) &&
+  Object.values(stopped).every(({ home }) => home !== null && home !== node && home !== AWAITING_RESTORE);
 
 /**
  * A warning that the earlier major upgrade can no longer be undone, or undefined. The record has one undo for each

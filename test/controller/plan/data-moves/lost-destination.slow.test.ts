@@ -455,6 +455,53 @@ describe('the hold of a destination that is down', () => {
 });
 
 describe('skep restore --undo --to', () => {
+  const requestOf = ({ status }: Awaited<ReturnType<typeof afterSwitch>>) => status().backupRequests?.at(-1);
+
+  it('fails without stopping the service if the source refuses data work', async () => {
+    const shop = await afterSwitch();
+    const tasks = async () => (await shop.sim.world()).swarm?.tasks.map(({ id }) => id);
+    const before = await tasks();
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId);
+    await shop.type(`${shop.back} --no-wait`);
+    await shop.wait(30_000);
+    expect(requestOf(shop)).toMatchObject({ state: 'Running', message: expect.stringContaining('Permission denied') });
+    await shop.wait(120_000);
+    expect(requestOf(shop)).toMatchObject({ state: 'Failed', message: expect.stringContaining('Permission denied') });
+    expect(await tasks()).toEqual(before);
+  });
+
+  it('starts the service on the destination again if the source is destroyed during the swap', async () => {
+    const shop = await afterSwitch();
+    const { sim } = shop;
+    await shop.type(`${shop.back} --no-wait`);
+    await shop.until(() => sim.worlds.read(sim.cluster)?.record?.backups?.operation?.phase === 'swap');
+    await sim.acts.removeMachine(sim.cluster, shop.from as MachineId);
+    await shop.until(() => requestOf(shop)?.state === 'Failed');
+    expect(requestOf(shop)?.message).toContain('The live data was not changed');
+    await shop.untilReady();
+    expect(shop.writesOn(shop.to)).toMatchObject(shop.delivered);
+  });
+
+  it('does not start a service without backups on the source after a failed swap, and can be repeated', async () => {
+    const shop = await afterSwitch({ ...UNSAVED, ...SAVED_FILES });
+    const { sim } = shop;
+    const data = sim.provider.data ?? expect.fail('there is no data work');
+    const { observe } = data;
+    data.observe = async (...args) => {
+      const { work } = sim.worlds.read(sim.cluster)?.record?.backups ?? {};
+      return work?.act.kind === 'swap' ? ok({ id: work.id, result: { problem: 'I/O error' } }) : observe(...args);
+    };
+    await shop.destroy();
+    await shop.untilDown();
+    await shop.type(`${shop.back} --no-wait`);
+    await shop.until(() => requestOf(shop)?.state === 'Failed');
+    await shop.wait(60_000);
+    expect(shop.writesOn(shop.from)).toEqual({});
+    Object.assign(data, { observe });
+    await runAdvice(await shop.untilDown(), shop.back, shop.type);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+  });
+
   it('keeps the data of a destination that works, and refuses any other node than the source', async () => {
     const shop = await afterSwitch();
     expect(await shop.cli.run('restore', 'demo', 'shop_db', '--undo', '--to', shop.to)).toBe(2);
