@@ -32,6 +32,7 @@ import { rememberMerge } from './parts/last-merge.ts';
 import { compareWithDirectory, withKeptFiles, withoutFilesOf } from './parts/merge-files.ts';
 import { mergeForPush, partsWith, type SpecMerge } from './parts/merge-spec.ts';
 import { originsFile } from './parts/origins.ts';
+import { filesOfOtherEntries } from './parts/shared-files.ts';
 import { differingParts, removedStacks, stackOf } from './parts/spec-parts.ts';
 import { assertKeepsReleases } from './release-check.ts';
 import { convertedReleases, filesOfReleases, isReleasePath, releasesIn } from './releases.ts';
@@ -127,17 +128,21 @@ async function tryPush(
   const withOwnFiles = withoutFilesOf((part) => kept.includes(part), sent);
   const local = await projectFilesToPush(withOwnFiles, before, git !== null, paths, caller);
   const staying = isMerged ? before : merge ? await ignoredFilesOfOthers(cluster, before, local, paths, caller) : {};
-  const project =
+  const offered =
     Object.keys(staying).length > 0
       ? withKeptFiles(local, staying, cluster)
       : { ...pushedFilesOfBranch(current, cluster), ...local };
+  const shared = merge && (await filesOfOtherEntries(merge, kept, offered, paths, caller));
+  const project = shared?.size
+    ? withKeptFiles({ ...offered, ...filterFiles(before, (path) => shared.has(path)) }, before, cluster)
+    : offered;
   const converted = git === null ? convertedReleases(current, sent) : {};
   const removed = removedStacks(remote, sent);
   if (!force) {
     if (git === null) await assertKeepsReleases(current, sent, isMerged, project, paths, caller);
     // The files of a converted stack leave the project, but are not lost.
     const moved = filesOfReleases(converted, sent, paths.specs);
-    await assertNoUnseenPush({ located, merge }, current, { ...moved, ...project }, paths, caller);
+    await assertNoUnseenPush({ located, merge }, current, { ...moved, ...offered }, paths, caller);
   }
   const isOwn = (stack: string) => merge?.decisions.some(({ part, doubt }) => stackOf(part) === stack && !doubt);
   const doubtful = removed.filter((stack) => !isOwn(stack));

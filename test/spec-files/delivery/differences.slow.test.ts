@@ -219,6 +219,44 @@ describe('a release', () => {
   });
 });
 
+describe("a file at the path that another repository's stack uses", () => {
+  const RENAMED = 'stacks/news/compose.yaml';
+
+  /** The blog's stack `news` is the shop's `mon` under another name, and its file has been edited since. */
+  async function aBlog(kind: string) {
+    const { controller, shop } = await aShop();
+    const blog = kind === 'a clone' ? controller.clone('shop') : controller.repository('blog', { engine: 1, mon: 1 });
+    blog.git('remote', 'set-url', 'origin', 'file:///blog');
+    blog.commit({ shop: undefined, blog: 1 });
+    const edit = (from: string, to: string) => blog.write('demo.yaml', blog.text().replace(from, to));
+    edit('name: mon', 'name: news');
+    blog.write(MON_FILE, wikiWith(7));
+    blog.commit();
+    return { controller, shop, blog, edit };
+  }
+
+  it.each(['a clone', 'a copy'])('stays after a release from %s, until it is renamed as advised', async (kind) => {
+    const { controller, blog, edit } = await aBlog(kind);
+    expect(await blog.release('blog')).toEqual(note(/not send your version of stacks\/mon\/compose.yaml/));
+    expect(controller.file(MON_FILE)).toBe(wikiWith(0));
+    expect(await blog.differences()).toMatch(/compose.yaml \(sent by shop.* stacks.mon .* another path/);
+    blog.write(RENAMED, wikiWith(7));
+    edit(MON_FILE, RENAMED);
+    blog.commit();
+    await blog.release('blog');
+    expect([controller.file(MON_FILE), controller.file(RENAMED)]).toEqual([wikiWith(0), wikiWith(7)]);
+  });
+
+  it('stays after a push, and its own repository can still change it', async () => {
+    const { controller, shop, blog } = await aBlog('a copy');
+    expect(await blog.push()).toEqual(note(/keeps its version of these files.*stacks\/mon\/compose.yaml/));
+    expect(controller.file(MON_FILE)).toBe(wikiWith(0));
+    shop.write(MON_FILE, wikiWith(2));
+    await shop.push();
+    expect(controller.file(MON_FILE)).toBe(wikiWith(2));
+  });
+});
+
 describe('the advice for a checkout that differs', () => {
   it('is a push for a newer version, also after a release that has skipped it', async () => {
     const { controller, shop } = await aShop();

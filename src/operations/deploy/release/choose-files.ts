@@ -12,6 +12,7 @@ import type { KeptFiles } from '../../../spec-files/delivery/parts/explain-merge
 import { withKeptFiles, withoutFilesOf } from '../../../spec-files/delivery/parts/merge-files.ts';
 import { partsWith, type SpecMerge } from '../../../spec-files/delivery/parts/merge-spec.ts';
 import { originsIn } from '../../../spec-files/delivery/parts/origins.ts';
+import { filesOfOtherEntries } from '../../../spec-files/delivery/parts/shared-files.ts';
 import { differingParts, partsOf, stackOf } from '../../../spec-files/delivery/parts/spec-parts.ts';
 import { projectFilesToPush } from '../../../spec-files/delivery/push.ts';
 import { entryIn } from '../../../spec-files/delivery/releases.ts';
@@ -21,18 +22,19 @@ import type { LocatedSpec } from '../../../spec-files/spec-files.ts';
 
 /**
  * The controller's project files after a release that sends this spec. The controller keeps its version of a file that git ignores, and
- * of one that has changes which this directory has not seen: `skep push` replaces those.
- * @param remote the controller's spec, if the release merges with it
+ * of one that has changes which this directory has not seen: `skep push` replaces those. It also keeps the files of another repository's entry.
+ * @param merge set if the release merges with the controller's spec
  */
 export async function projectAfterRelease(
   sent: LocatedSpec,
-  remote: LocatedSpec | undefined,
+  merge: SpecMerge | undefined,
   set: FileSet | null,
   paths: Paths,
   caller: Caller,
 ): Promise<Files> {
   const cluster = sent.document.name ?? '';
   const before = set?.pushed?.files ?? {};
+  const remote = merge?.remote;
   // After a move of the spec, all paths are new.
   const parts = remote && dirname(sent.file.path) === dirname(remote.file.path) ? differingParts(remote, sent) : null;
   const withOwnFiles = parts ? withoutFilesOf((part) => !parts.includes(part), sent) : sent;
@@ -41,7 +43,9 @@ export async function projectAfterRelease(
   const changed = filterFiles(files, (path) => path !== specFile && path in before && before[path] !== files[path]);
   const ignored = await ignoredAmong(paths.specs, Object.keys(changed), caller);
   const unseen = set ? await unseenPaths(cluster, set, { ...before, ...changed }, paths, caller) : [];
-  const kept = filterFiles(before, (path) => [...ignored, ...unseen].includes(path));
+  const others = merge ? (await filesOfOtherEntries(merge, merge.kept, changed, paths, caller)).keys() : [];
+  const staying = [...ignored, ...unseen, ...others];
+  const kept = filterFiles(before, (path) => staying.includes(path));
   return withKeptFiles({ ...files, ...kept }, before, cluster);
 }
 
@@ -68,7 +72,7 @@ export async function chooseSpecFiles(
     const { changed, lacking } = await differingFilesOf(specs, paths, caller);
     const differing = [...changed, ...lacking];
     if (differing.length === 0) return { sent: [], kept: { differing: [] } };
-    const after = parts.length > 0 ? await projectAfterRelease(merged, remote, set, paths, caller) : pushed.files;
+    const after = parts.length > 0 ? await projectAfterRelease(merged, merge, set, paths, caller) : pushed.files;
     const isSent = (path: string): boolean => after[path] !== pushed.files[path];
     const originOf = originsIn(pushed, remote);
     const kept = differing.flatMap((path) => (isSent(path) ? [] : { part: specsPath(path), origin: originOf(path) }));

@@ -62,7 +62,7 @@ export async function specPublicationOf(
     merge && partsWith(merge, 'keep', 'protect').length > 0 && partsWith(merge, 'skip').length === 0;
   return {
     merged: isFullyMerged ? localSpecAfter(choice, sent.file.text).document.spec : null,
-    project: await projectAfterRelease(sent, merge?.remote, set, paths, caller),
+    project: await projectAfterRelease(sent, merge, set, paths, caller),
     spec: {
       isCommitted: sent.file.text === local.file.text && !keptFiles?.differing.length,
       isOwn: !merge?.kept.length,

@@ -13,6 +13,7 @@ import { withKeptFiles, withoutFilesOf } from './merge-files.ts';
 import { type Decision, mergeForPush, type SpecMerge } from './merge-spec.ts';
 import { originsIn } from './origins.ts';
 import { ownershipOf, releaseHeadsIn } from './ownership.ts';
+import { filesOfOtherEntries } from './shared-files.ts';
 import { choicesOf, partsOf, stackOf, versionOf } from './spec-parts.ts';
 
 /** How a checkout's spec and files differ from the controller's, and what resolves each difference. It sends nothing. */
@@ -23,15 +24,18 @@ import { choicesOf, partsOf, stackOf, versionOf } from './spec-parts.ts';
  * - `replace`: a release with `--replace` sends this entry.
  * - `take`: the history must first have the controller's version.
  * - `takeOther`: the same, for what another repository has sent.
+ * - `rename`: another repository's entry has its own file at this path.
  * - `lacking`: a file that only the controller has. A push deletes it if it `isPushed`.
  * - `unlisted`: an entry that this file has never had or deleted, such as that of a preview.
  */
-export type Remedy = 'push' | 'pull' | 'replace' | 'take' | 'takeOther' | 'lacking' | 'unlisted';
+export type Remedy = 'push' | 'pull' | 'replace' | 'take' | 'takeOther' | 'rename' | 'lacking' | 'unlisted';
 
 export interface CheckoutDifference extends Sent {
   readonly remedy: Remedy;
   /** Set for a file: its path in the file set. */
   readonly file?: string;
+  /** Set for the remedy `rename`: the other repository's entry. */
+  readonly usedBy?: string;
   /** `skep push` is refused because of it. */
   readonly blocksPush: boolean;
   /** `skep push` would send the local version. */
@@ -116,13 +120,19 @@ async function compareFiles(merge: SpecMerge, paths: Paths, caller: Caller): Pro
   const originOf = originsIn(pushed, remote);
   const releases = releaseHeadsIn(pushed.files, remote);
   const { senderOf } = await ownershipOf(releases, ancestryOf(paths.specs, caller), paths.specs, caller);
+  const shared = await filesOfOtherEntries(merge, [...partsOf(remote).keys()], files, paths, caller);
   const differences: CheckoutDifference[] = [];
   for (const file of differing) {
     const [origin, isAbsent, blocksPush] = [originOf(file), lacking.includes(file), unseen.includes(file)];
+    const [named, usedBy] = [{ part: specsPath(file), file, origin, blocksPush, isAbsent }, shared.get(file)];
+    if (usedBy) {
+      differences.push({ ...named, remedy: 'rename', usedBy, isPushed: false });
+      continue;
+    }
     const isPushed = after[file] !== pushed.files[file] && !blocksPush;
     const take = (await senderOf(file, origin)) === 'other' ? 'takeOther' : 'take';
     const remedy = isAbsent && !blocksPush ? 'lacking' : isPushed ? 'push' : take;
-    differences.push({ part: specsPath(file), file, origin, remedy, blocksPush, isPushed, isAbsent });
+    differences.push({ ...named, remedy, isPushed });
   }
   return differences;
 }

@@ -60,6 +60,10 @@ export function describeDifferences(
       (one) =>
         `The controller has another version of ${nameOf(one)}. If this clone is behind, run ${pull}. To replace that entry and its release with this checkout's, run in that project's directory: ${SKEP.replaceRelease(cluster, stackOf(one.part) ?? '')}`,
     ),
+    ...of('rename').map(
+      (one) =>
+        `The controller's ${nameOf(one)} belongs to ${one.usedBy} of another repository, and your stacks get that version too. To deploy yours, give it another path, update the references to it, and run for the next step: ${SKEP.status(cluster)}`,
+    ),
     ...line('unlisted', (names, some) => {
       const stack = some.length === 1 ? stackOf(some[0]?.part ?? '') : null;
       const refusal = some.some(({ blocksPush }) => blocksPush)
