@@ -196,6 +196,7 @@ describe('a release', () => {
       blog.commit({ shop: undefined, mon: undefined, blog: 1 });
       const result = await blog.release('blog');
       expect(result).toEqual(note(/not remove .*stacks.mon \(sent by shop/));
+      expect(await blog.differences()).toMatch(/A push removes .*stacks.mon.*, which may belong to another/);
       // As skep deploy does for a copied stack.
       expect(await blog.push({ needed: ['stacks.blog'] })).toEqual(note(/not remove .*stacks.mon/));
       expect(controller.versions()).toMatchObject({ shop: 1, mon: 1, blog: 1 });

@@ -44,6 +44,8 @@ export interface CheckoutDifference extends Sent {
   readonly isAbsent: boolean;
   /** The entry of a released stack, which differs in more than its images. It may not fit the code that the controller has. */
   readonly mayNeedCode?: boolean;
+  /** An entry that the checkout lacks, and that is not certainly this repository's. */
+  readonly isUnowned?: boolean;
 }
 
 export interface CheckoutComparison {
@@ -60,13 +62,13 @@ export interface CheckoutComparison {
 export async function compareCheckout(specs: TwoSpecs, paths: Paths, caller: Caller): Promise<CheckoutComparison> {
   const merge = await mergeForPush(specs, [], paths, caller);
   const parts = merge.decisions.flatMap((decision): CheckoutDifference | [] => {
-    const { part, origin, outcome } = decision;
+    const { part, origin, outcome, doubt } = decision;
     const remedy = remedyOf(decision, specs);
     if (!remedy) return [];
     const isAbsent = !partsOf(specs.local).has(part);
     const mayNeedCode = isReleased(entryIn(specs.local, stackOf(part) ?? '')) && hasOtherChoices(decision, specs);
     const [blocksPush, isPushed] = [outcome === 'refuse', outcome === 'send'];
-    return { part, origin, remedy, blocksPush, isPushed, isAbsent, mayNeedCode };
+    return { part, origin, remedy, blocksPush, isPushed, isAbsent, mayNeedCode, isUnowned: doubt === 'removesUnowned' };
   });
   const [isInHead, isInUpstream] = [
     ancestryOf(paths.specs, caller),

@@ -88,8 +88,10 @@ export function describeDifferences(
       const caveat = releases
         ? ` A push sends no code. If ${partsIn(entries)} needs this checkout's code, as for a new port or a first release, first run ${releases} in that project's directory.`
         : '';
+      const unowned = partsIn(some.filter(({ isUnowned }) => isUnowned));
+      const removal = unowned && ` A push removes ${unowned}, which may belong to another repository.`;
       const step = blockers.length > 0 ? `First resolve ${blockers.join(', ')}, and then run` : 'To send your version';
-      return `This checkout is newer than the controller's ${names}.${caveat} ${step}: ${push}`;
+      return `This checkout is newer than the controller's ${names}.${removal}${caveat} ${step}: ${push}`;
     }),
   ];
   const shallow =
