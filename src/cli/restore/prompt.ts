@@ -186,20 +186,20 @@ export function returnSteps({ metadata, status }: StatusFile, service: string, s
     undoImage,
     replacedAt = '',
   } = status.backups?.find((backup) => backup.service === service) ?? {};
-  const group = describeAffectedServices({
-    service,
-    sharedWith: sharedWith ?? services.filter((name) => name !== service),
-  });
+  const others = services.filter((name) => name !== service);
+  const group = describeAffectedServices({ service, sharedWith: [...new Set([...(sharedWith ?? []), ...others])] });
   const time = formatUtcTime(until);
   const unreachable = status.volumes?.find(({ state, users }) => state === 'Unreachable' && users.includes(service));
   const fencing = unreachable ? `. If ${unreachable.node} is still serving clients, shut it down first` : '';
-  // The backup of a service that shares the volumes has this one's data too.
+  // The return also replaces the data of the other services, so a later backup of any of them counts.
+  const backups = [service, ...others].flatMap(
+    (name) => status.backups?.find((backup) => backup.service === name && backup.snapshot) ?? [],
+  );
   const { snapshot, service: backedUp = service } =
-    [service, ...services]
-      .map((name) => status.backups?.find((backup) => backup.service === name))
-      .find((backup) => backup?.snapshot) ?? {};
+    backups.find((backup) => isBackupLater(Date.parse(backup.snapshot?.at ?? ''), source)) ?? backups[0] ?? {};
   const backupAt = snapshot && Date.parse(snapshot.at);
-  const backup = backupAt && `The last backup, of ${formatUtcTime(backupAt)}, is`;
+  const backup =
+    backupAt && `The last backup${backedUp === service ? '' : ` of ${backedUp}`}, of ${formatUtcTime(backupAt)}, is`;
   const comparison =
     backupAt && isBackupLater(backupAt, source)
       ? `${backup} newer. To restore it instead, answer no and run: ${SKEP.restore(metadata.name, backedUp)}`
@@ -207,7 +207,7 @@ export function returnSteps({ metadata, status }: StatusFile, service: string, s
   return [
     `Return ${service} to the files that its move set aside on ${node}, which have all writes up to ${time}${comparison && !source.isDiverged ? `. ${comparison}` : ''}`,
     `Stop ${group}, swap in those files, and restart on ${node}. Clients are disconnected${fencing}`,
-    `${service} loses all changes made after ${time}. Its current data is kept, if its node still exists${source.isDiverged ? `. Note that ${describeDivergence(service, source)}` : ''}`,
+    `${service} loses all changes made after ${time}${others.length > 0 ? `, also in the volumes of ${others.join(', ')}` : ''}. Its current data is kept, if its node still exists${source.isDiverged ? `. Note that ${describeDivergence(service, source)}` : ''}`,
     ...(undoImage !== undefined && Date.parse(replacedAt) > until
       ? ['Run the major version that wrote those files again. Revert the compose file too']
       : []),

@@ -5,6 +5,7 @@ import { latestSourceOf, moveSourceOf } from '../../model/data/move-source.ts';
 import { localSourcesOf } from '../../model/data/sources.ts';
 import { volatileDataAdvice, volatileDataOf } from '../../model/data/volatile-data.ts';
 import { nodesRunning } from '../../model/data/volume-locations.ts';
+import { copiesOfSources, isCurrent } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import { type Advice, commandStep, losingData, remediedBy } from '../../model/diagnosis.ts';
 import { keptDiskAdvice } from '../../model/instance.ts';
@@ -23,7 +24,7 @@ import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus, Notice } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { isDiscarded } from '../../model/swarm/local-data-item.ts';
-import type { SwarmView } from '../../model/swarm/swarm-view.ts';
+import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { pinOf } from '../plan/backups/data-nodes.ts';
 import { lacksRepository, servicesNeedingBackup } from '../plan/backups/method.ts';
 import { isJob } from '../plan/drains/placement.ts';
@@ -144,13 +145,25 @@ export const backupNotices = (
   return [
     ...notices,
     ...others.flatMap((service) => {
+      const { backups } = machines.record;
+      if (isAwaitingRestore(service)) {
+        // Its backup state offers the restore.
+        const lost = backups?.operation?.kind === 'restore' ? undefined : lostNodeOf(service, view, machines);
+        return lost === undefined ? [] : dataNodeNotice(cluster, service.name, lost, undefined, view, machines);
+      }
       const node = pinOf(service);
-      const isLost = node !== null && !isUp(node, view) && !isAwaitingRestore(service) && service.replicas !== 0;
-      const backup = lastBackupOfData(service, view.services, machines.record.backups);
+      const isLost = node !== null && !isUp(node, view) && service.replicas !== 0;
+      const backup = lastBackupOfData(service, view.services, backups);
       return isLost ? dataNodeNotice(cluster, service.name, node, backup?.at, view, machines) : [];
     }),
   ];
 };
+
+/** A node that is not up, and has the current copy of one of the service's volumes. */
+const lostNodeOf = ({ localData }: ServiceView, swarm: SwarmView, { record }: Machines): string | undefined =>
+  copiesOfSources(recordedCopies(record, swarm.services), localData)
+    .flatMap((copy) => (isCurrent(copy) && copy.disk?.node) || [])
+    .find((node) => !isUp(node, swarm));
 
 const moveSourcesOf = ({ services }: SwarmView, { record }: Machines) =>
   recordedCopies(record, services).map((copy) => moveSourceOf(copy, record, services));

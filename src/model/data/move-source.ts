@@ -2,6 +2,8 @@ import { pinnedNodeFromConstraints } from '../policy/pinned-node.ts';
 import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterRecord } from '../record.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
+import { recordedCopies } from './legacy-volumes.ts';
+import type { ReplacedBy } from './replaced-data.ts';
 import type { VolumeCopy } from './volumes.ts';
 
 /** The files that the source of an unverified move has set aside, and to which their services can return. */
@@ -10,7 +12,7 @@ export interface MoveSource {
   readonly node: string;
   /** The files have all writes up to this time, in ms since the epoch. */
   readonly until: number;
-  /** The services that mount the volume. */
+  /** The services that mount the volume, or another one that a return swaps with it. */
   readonly services: readonly string[];
   /** The services have run on other data than the move delivered, so each copy has writes that the other lacks. */
   readonly isDiverged: boolean;
@@ -31,10 +33,38 @@ export function isLeftInPlace(
   return isSwitched && move.from === disk?.node && move.sources.includes(source);
 }
 
+/**
+ * Whether a return to these files replaces the copy, which is on their node. It leaves out a volume that another move has
+ * emptied, and one whose move was verified and that has been restored since.
+ */
+export function isReturnedWith({ service, mark }: ReplacedBy, copy: VolumeCopy): boolean {
+  const move = copy.unverified ?? copy.verified;
+  return move ? (move.aside?.mark ?? mark) === mark : copy.mark === 'emptied' && copy.users.includes(service);
+}
+
+/** The services that return with the copy's users: those of its move that still share volumes, directly or indirectly. */
+function returningServicesOf(
+  { disk, unverified }: VolumeCopy,
+  users: readonly ServiceView[],
+  record: Pick<ClusterRecord, 'backups' | 'data'>,
+  services: readonly ServiceView[],
+): readonly ServiceView[] {
+  const aside = unverified?.aside;
+  if (!aside) return users;
+  const moved = recordedCopies(record, services).flatMap((copy) =>
+    copy.disk?.node === disk?.node && isReturnedWith(aside, copy) ? copy.source : [],
+  );
+  const group = new Set(users);
+  for (const { localData } of group)
+    for (const other of services)
+      if (other.localData.some((source) => moved.includes(source) && localData.includes(source))) group.add(other);
+  return [...group];
+}
+
 /** Null unless the copy is on the source of an unverified move, or of one that has yet to set its files aside. */
 export function moveSourceOf(
   copy: VolumeCopy,
-  record: Pick<ClusterRecord, 'backups' | 'spec'>,
+  record: Pick<ClusterRecord, 'backups' | 'data' | 'spec'>,
   services: readonly ServiceView[],
 ): MoveSource | null {
   const { source, disk, unverified } = copy;
@@ -59,7 +89,7 @@ export function moveSourceOf(
   return {
     node: disk.node,
     until,
-    services: users.map(({ name }) => name),
+    services: returningServicesOf(copy, users, record, services).map(({ name }) => name),
     isDiverged,
     ...(isDiverged && restore && { restoredFrom: restore.from }),
   };

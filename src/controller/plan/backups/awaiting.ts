@@ -1,5 +1,6 @@
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { isDiskMissing } from '../../../model/data/data-disks.ts';
+import { backsUp, userOf } from '../../../model/data/data-users.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
 import { defaultSnapshot, isRestorable, type Snapshot, volumesOf } from '../../../model/data/snapshot.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
@@ -259,7 +260,7 @@ export function releaseSteps(
   const mustWait = (service: ServiceView): boolean => {
     if (!isAwaitingRestore(service)) return false;
     // `planMissingData` releases such a service.
-    if (isDiskMissing(service, situation.copies)) return true;
+    if (isDiskMissing(service, situation.copies) || lacksMovedData(service, situation)) return true;
     if (backupMethodOf(service) === null) return false;
     const entry = entries[service.name];
     if (entry?.halfSwappedOn !== undefined) return true;
@@ -272,6 +273,17 @@ export function releaseSteps(
       (service) => isAwaitingRestore(service) && ![service, ...sharersOf(service, situation.swarm)].some(mustWait),
     )
     .map((service) => releaseStep(service, situation));
+}
+
+/** Whether the service would join its sharers on a volume that a move has emptied, and that a return or a restore can fill. */
+function lacksMovedData(service: ServiceView, { swarm, copies }: LiveSituation): boolean {
+  const nodes = sharersOf(service, swarm).flatMap((sharer) => pinOf(sharer) ?? []);
+  return copiesOfSources(copies, service.localData).some(
+    ({ source, disk, mark, unverified }) =>
+      mark === 'emptied' &&
+      nodes.includes(disk?.node ?? '') &&
+      (unverified !== undefined || swarm.services.some((user) => backsUp(userOf(user), source))),
+  );
 }
 
 /**

@@ -189,7 +189,8 @@ export function newDataNodeOf(service: ServiceView, { record }: LiveSituation): 
     if (pin === move.to || (pin === move.from && move.phase === 'return')) return pin;
   }
   if (operation?.kind !== 'restore' || operation.data !== 'new' || operation.phase !== 'start') return null;
-  return operation.service === name || operation.stopped[name]?.next === operation.node ? operation.node : null;
+  const next = operation.stopped[name]?.next;
+  return (operation.service === name && next !== AWAITING_RESTORE) || next === operation.node ? operation.node : null;
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   remoteSourcesOf,
   sourcesOf,
 } from '../../../model/data/sources.ts';
+import { isCurrent } from '../../../model/data/volumes.ts';
 import {
   AWAITING_RESTORE,
   isAwaitingRestore,
@@ -29,21 +30,24 @@ import { backupMethodOf } from './method.ts';
  * (`home`) and the pinned node afterwards (`next`). Fails with a message if one of them cannot run on `target` or would
  * leave other data behind, or if `service` has a separate volume for each task.
  * @param replaced the volumes and host directories whose contents are replaced
- * @param fillsAll all of them get their data, and not only those that a backup of `service` has
+ * @param isReturn all of them get their data from the files of a move, and not only those that a backup of `service` has
  */
 export function servicesToStop(
   service: ServiceView,
   replaced: readonly string[],
   target: string,
   situation: LiveSituation,
-  fillsAll = false,
+  isReturn = false,
 ): Result<Readonly<Record<string, StoppedService>>, string> {
   const { swarm, record } = situation;
   const member = swarm.members.find(({ hostname, state }) => hostname === target && state !== 'down');
   if (!member || !acceptsTasks(member)) return fail(`${target} is down or drained, so it cannot run ${service.name}`);
   if (replaced.some((source) => source.includes('{{')))
     return fail(`${service.name} has a separate volume for each task, which skep cannot restore`);
-  const filledSources = fillsAll ? replaced : filledSourcesOf(service, swarm.services);
+  const others = isReturn
+    ? situation.copies.filter(({ source, disk }) => disk?.node === target && !replaced.includes(source))
+    : [];
+  const filledSources = isReturn ? replaced : filledSourcesOf(service, swarm.services);
   const remoteSources = remoteSourcesOf(service, replaced);
   const affectedNodes = [target, ...locationsOf(service, swarm)];
   const stopped: Record<string, StoppedService> = {};
@@ -90,14 +94,19 @@ export function servicesToStop(
     const [location = null] = locations;
     // Only a service with backups of its own can wait for a source that this restore leaves as it is.
     const providedSources = isRestoredService || backupMethodOf(candidate) === null ? replaced : filledSources;
-    const otherSources = ownSourcesOf(candidate).filter((source) => !providedSources.includes(source));
+    const otherSources = ownSourcesOf(candidate).filter(
+      (source) =>
+        !providedSources.includes(source) && !others.some((copy) => copy.source === source && isCurrent(copy)),
+    );
     const leavesData = otherSources.length > 0 && location !== null && !locations.includes(target);
     if (leavesData && !isAwaiting && reachableNode(location, situation))
       return fail(
         `${candidate.name} ${isRestoredService ? '' : `shares a volume with ${service.name}, and `}would leave ${otherSources.join(', ')} behind on ${location}. Restore on ${location}, or first run ${SKEP.move(record.cluster, candidate.name, target)}`,
       );
-    // The restored service always starts. Two services that read each other's volumes would otherwise both keep waiting.
-    const lacksData = !isRestoredService && otherSources.length > 0 && (isAwaiting || leavesData);
+    // A release can join the volumes of two moves, and a return has the files of only one.
+    const hasMovedAway = others.some(({ source }) => otherSources.includes(source));
+    // Otherwise the restored service starts. Two services that read each other's volumes would both keep waiting.
+    const lacksData = hasMovedAway || (!isRestoredService && otherSources.length > 0 && (isAwaiting || leavesData));
     // Without a pin, a service with one replica could restart on a node that does not have its data.
     const pinnedNode = pinnedNodeFromConstraints(candidate) ?? (new Set(locations).size === 1 ? location : null);
     stopped[candidate.name] = { replicas, home: pinnedNode, next: lacksData ? AWAITING_RESTORE : target };

@@ -7,6 +7,7 @@ import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '
 import { describeProblem } from '../../../model/problem.ts';
 import type { Step } from '../../../model/step.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { reachableNode } from './data-nodes.ts';
 import { describeSkippedErrors, withDumpErrors } from './dump-errors.ts';
 import { servicesToStop, sharersToStop } from './restore-group.ts';
 import {
@@ -107,11 +108,21 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   if (!('sources' in operation.swap)) return { next: enter(operation, 'swap', input), work: operation.swap };
   const toStop = servicesToStop(service, operation.sources, operation.node, situation, isOfMove);
   if (!toStop.ok) return fail(operation, toStop.problem, input);
-  const caveat = result && [result.caveat, describeSkippedErrors(result)].filter(Boolean).join(' ');
+  const caveat = isOfMove
+    ? describeWaiting(toStop.value)
+    : result && [result.caveat, describeSkippedErrors(result)].filter(Boolean).join(' ');
   return {
     next: { ...enter(operation, 'stop', input), stopped: toStop.value, ...(caveat && { caveat }) },
     work: null,
   };
+}
+
+/** A warning about the services that a return does not start, or undefined. */
+function describeWaiting(stopped: RestoreOperation['stopped']): string | undefined {
+  const names = Object.keys(stopped).filter((name) => stopped[name]?.next === AWAITING_RESTORE);
+  return names.length > 0
+    ? `These files lack a volume of ${names.join(', ')}, which may stay stopped until that volume is restored too.`
+    : undefined;
 }
 
 /**
@@ -192,8 +203,9 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
     };
     return { next: { ...operation, ...retry }, work: null, steps };
   }
+  const canResume = Object.values(operation.stopped).every(({ home }) => reachableNode(home ?? '', situation));
   // Without an entry, nothing records the mixed data, and `releaseSteps` would start the service on it.
-  if (!situation.record.backups?.services[operation.service] && isReturnFromElsewhere(operation))
+  if ((canResume || !situation.record.backups?.services[operation.service]) && isReturnFromElsewhere(operation))
     return fail({ ...operation, data: 'old' }, result.problem, input);
   const isHalfSwapped = data === 'unknown' && Object.keys(operation.stopped).length > 0;
   const failed = fail({ ...operation, data }, result.problem, input);

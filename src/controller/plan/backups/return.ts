@@ -1,9 +1,10 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { type Move, servicesInMove } from '../../../model/data/move.ts';
-import { isLeftInPlace } from '../../../model/data/move-source.ts';
+import { isLeftInPlace, isReturnedWith, moveSourceOf } from '../../../model/data/move-source.ts';
 import type { RestoreOperation } from '../../../model/data/operation.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
+import type { VolumeCopy } from '../../../model/data/volumes.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { servicesSharingVolumes } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -11,7 +12,7 @@ import { reachableNode } from './data-nodes.ts';
 
 /**
  * Plans `skep restore --undo --to SOURCE`: a swap that brings back the files which an unverified move has set aside on
- * its source. It covers all volumes of the services that share data, and needs no backup.
+ * its source. It covers all volumes of that move which the services that share data still mount, and needs no backup.
  * @param mark identifies the data that the swap replaces
  */
 export function planReturn(
@@ -22,7 +23,12 @@ export function planReturn(
 ): Result<Pick<RestoreOperation, 'from' | 'swap' | 'upgrade'>, string> {
   const volumes = servicesSharingVolumes(service, situation.swarm).flatMap(({ localData }) => localData);
   const copies = situation.copies.filter((copy) => copy.disk?.node === source && volumes.includes(copy.source));
-  const [move] = copies.flatMap((copy) => copy.unverified ?? []).sort((a, b) => b.at - a.at);
+  const returnsService = (copy: VolumeCopy) =>
+    moveSourceOf(copy, situation.record, situation.swarm.services)?.services.includes(service.name);
+  // A verification that was reopened has a later `at` than the moves after it.
+  const [move] = copies
+    .flatMap((copy) => (returnsService(copy) && copy.unverified) || [])
+    .sort((a, b) => (b.stoppedAt ?? b.at) - (a.stoppedAt ?? a.at));
   if (copies.some((copy) => isLeftInPlace(copy, situation.record, situation.swarm.services)))
     return fail(
       reachableNode(source, situation)
@@ -30,11 +36,13 @@ export function planReturn(
         : `${source} is unreachable`,
     );
   if (!move) return fail(`${source} is not the source of an unverified move of ${service.name}`);
-  if (!move.aside) return fail(`${source} does not list the files that the move of ${service.name} set aside`);
+  const { aside } = move;
+  if (!aside) return fail(`${source} does not list the files that the move of ${service.name} set aside`);
   const setup = setupBefore(move.at, situation.record.backups?.services[service.name]);
+  const sources = copies.filter((copy) => isReturnedWith(aside, copy)).map((copy) => copy.source);
   return ok({
     from: move.stoppedAt ?? move.at,
-    swap: { kind: 'swap', sources: copies.map((copy) => copy.source), mark, undoes: move.aside.mark },
+    swap: { kind: 'swap', sources, mark, undoes: aside.mark },
     ...(setup && service.database && { upgrade: { before: service.database, after: setup } }),
   });
 }

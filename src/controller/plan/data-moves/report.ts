@@ -7,7 +7,12 @@ import type { Hold } from '../../../model/hold.ts';
 import { keptDiskAdvice } from '../../../model/instance.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { isDestroyed, sinceDestroyed } from '../../../model/problems/lost-data-node.ts';
-import { recoverySteps, returnPrerequisite, returnStep } from '../../../model/problems/recovery-steps.ts';
+import {
+  isBackupLater,
+  recoverySteps,
+  returnPrerequisite,
+  returnStep,
+} from '../../../model/problems/recovery-steps.ts';
 import { raftOf } from '../../../model/swarm/quorum.ts';
 import { reachableNode } from '../backups/data-nodes.ts';
 import { currentCopies } from '../data/current-copies.ts';
@@ -144,8 +149,9 @@ function remediesOf(
   const { cluster } = record;
   if (files.isDiverged) return [returnStep('to give up the later writes,', cluster, service, files)];
   if (reachableNode(to, situation) === null) {
-    const entry = record.backups?.services[service];
-    const backup = entry && lastGoodOf(entry);
+    const entries = [service, ...files.services].flatMap((name) => record.backups?.services[name] ?? []);
+    const backups = entries.flatMap((entry) => lastGoodOf(entry) ?? []);
+    const backup = backups.find(({ at }) => isBackupLater(at, files)) ?? backups[0];
     const isGone = isDestroyed(to, infrastructure, record.spec);
     const condition = isGone ? sinceDestroyed(to) : `if ${to} is permanently lost`;
     return [

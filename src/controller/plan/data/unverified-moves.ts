@@ -108,7 +108,9 @@ function followMove(
   const { operation, move } = situation.record.backups ?? {};
   const restore = operation?.kind === 'restore' && operation.sources.includes(source) ? operation : undefined;
   if (restore?.data === 'new' && restore.node === from && isReturn(restore.swap, followed.aside?.mark)) return [];
-  const isRestored = restore && restore.data !== 'old' && (!restore.upgrade || isReturn(restore.swap));
+  // An interrupted return has touched only the source.
+  const isIntact = restore?.data === 'unknown' && isReturn(restore.swap) && restore.node !== followed.to;
+  const isRestored = restore && restore.data !== 'old' && !isIntact && (!restore.upgrade || isReturn(restore.swap));
   if (followed.to === '' || isRestored) return [{ ...followed, to: '' }];
   const nodes = dataNodesOf(source, situation);
   const hasMovedOn =

@@ -8,7 +8,7 @@ import { problemsOf } from '../../../../src/model/problems/collect.ts';
 import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
 import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
 import { runAdvice } from '../../../support/run-advice.ts';
-import { app, HOME, labelled, postgres } from '../data/data-cluster.ts';
+import { app, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
 import { aShop, DATABASE, FILES } from './shop.ts';
 
 /** The destination of a move is lost after the switch, and an operator runs the commands that skep prints. */
@@ -303,6 +303,68 @@ describe('a destination that is lost later', () => {
   });
 });
 
+describe('a return of a service that also mounts another volume', () => {
+  const NONE = { ...HOME, 'skep.backup': 'none' };
+  const db = postgres('rows', labelled(HOME));
+  const reader = (labels: object) =>
+    app('uploads', { ...labelled(labels), volumes: [mount('uploads'), mount('rows', '/rows', { read_only: true })] });
+  const textOf = (shop: Awaited<ReturnType<typeof afterSwitch>>) => said(shop.cli).replace(/\s+/g, ' ');
+
+  it.each([
+    ['shop_db', FILES],
+    ['shop_web', FILES],
+    ['shop_db', NONE],
+    ['shop_web', NONE],
+  ])('does not start it on a volume that an earlier move has emptied: %s, %o', async (service, labels) => {
+    const shop = await afterSwitch({ db, web: app('uploads', labelled(labels)) });
+    const [uploaded = ''] = Object.keys(shop.writesOn(shop.to, 'shop_uploads'));
+    shop.commit('second', {}, {}, { db, web: reader(labels) });
+    await shop.wait(25_000);
+    await shop.destroy();
+    await shop.untilDown();
+    await shop.type(SKEP.returnToSource('demo', service, shop.from));
+    await shop.wait(3 * 60_000);
+    expect(textOf(shop)).toContain('These files lack a volume of shop_web');
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+    expect(shop.writesOn(shop.from, 'shop_uploads')).toEqual({});
+
+    const steps = problemsOf(shop.status()).flatMap(({ nextSteps = [] }) => nextSteps);
+    const next = labels === NONE ? SKEP.returnToSource('demo', 'shop_web', shop.from) : SKEP.restore('demo');
+    await runAdvice(steps, next, shop.type);
+    await shop.until(() => shop.status().stacks?.[0]?.state === 'Healthy');
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+    expect(Object.keys(shop.writesOn(shop.from, 'shop_uploads'))).toContain(uploaded);
+  });
+
+  /** Both volumes have moved together, and only the database has a backup. The published port keeps the source. */
+  async function afterVerification() {
+    const edge = { image: 'edge:1', ports: [{ target: 80, published: 80 }] };
+    const shop = await afterSwitch({ db, web: reader(NONE), edge });
+    await shop.untilHeld();
+    await shop.destroy();
+    await shop.untilDown();
+    return { ...shop, back: SKEP.returnToSource('demo', 'shop_web', shop.from) };
+  }
+
+  it('names the database that it also takes back, and the later backup of that', async () => {
+    const shop = await afterVerification();
+    expect(shop.hold()?.nextSteps?.[0]?.command).toBe(SKEP.restoreLostNode('demo', shop.to));
+    await shop.type(shop.back);
+    expect(textOf(shop)).toMatch(/The last backup of shop_db, of .*, is newer.* also in the volumes of shop_db/);
+  });
+
+  it('is awaited after the restore of that backup, and leaves the restored data in place', async () => {
+    const shop = await afterVerification();
+    await shop.type(SKEP.restoreLostNode('demo', shop.to));
+    await shop.wait(60_000);
+    expect(shop.writesOn(shop.from, 'shop_uploads')).toEqual({});
+    const down = problemsOf(shop.status()).find(({ reason }) => reason === 'ServiceDown');
+    await runAdvice(down?.nextSteps ?? [], shop.back, shop.type);
+    expect(Object.keys(shop.writesOn(shop.from))).toContainEqual(expect.stringContaining(shop.to));
+    expect(Object.keys(shop.writesOn(shop.from, 'shop_uploads'))).toHaveLength(2);
+  });
+});
+
 describe('a job on the moved volume that waits for a destroyed destination', () => {
   const db = app('rows', labelled(FILES));
   const scheduled = labelled({ 'skep.schedule': '* * * * *' }, { replicas: 0, restart_policy: { condition: 'none' } });
@@ -480,6 +542,23 @@ describe('skep restore --undo --to', () => {
     expect(requestOf(shop)?.message).toContain('The live data was not changed');
     await shop.untilReady();
     expect(shop.writesOn(shop.to)).toMatchObject(shop.delivered);
+  });
+
+  it.each([
+    ['starts the service on the destination again', false],
+    ['is advised again after the loss of the destination', true],
+  ])('%s if the source goes down during the swap', async (_, isLost) => {
+    const shop = await afterSwitch();
+    const { sim } = shop;
+    if (isLost) await shop.destroy().then(shop.untilDown);
+    await shop.type(`${shop.back} --no-wait`);
+    await shop.until(() => sim.worlds.read(sim.cluster)?.record?.backups?.operation?.phase === 'swap');
+    await sim.acts.freeze(sim.cluster, shop.from as MachineId);
+    await shop.until(() => requestOf(shop)?.state === 'Failed');
+    await shop.wait(60_000);
+    expect([...shop.seen.holds].filter((hold) => hold.includes('other data'))).toEqual([]);
+    if (isLost) expect((await shop.untilDown()).map(({ command }) => command)).toEqual([shop.back]);
+    else expect(shop.status().stacks?.[0]?.state).toBe('Healthy');
   });
 
   it('does not start a service without backups on the source after a failed swap, and can be repeated', async () => {
