@@ -22,6 +22,9 @@ const root = mkdtempSync(join(tmpdir(), 'skep-many-'));
 const env = {
   PATH: [join(root, 'bin'), join(KUSTOMIZE, 'bin'), process.env.PATH].join(delimiter),
   HOME: root,
+  // The test runner's Node.js needs its own build of SQLite.
+  NODE_OPTIONS: process.env.NODE_OPTIONS,
+  SKEP_TEST_SQLITE: process.env.SKEP_TEST_SQLITE,
   SKEP_WEB: 'off',
   SKEP_STATUS: join(root, 'server/status'),
   // The guide sets a region, although no cluster here uses AWS.
