@@ -60,7 +60,9 @@ it('ends with the newer of two runs at once', async () => {
   await site.ana.pushVersion('5');
   await ben.type('git pull -q');
   await ben.pushVersion('6');
-  const [, newer] = await Promise.all([site.ana, ben].map((actor) => actor.attempt('skep deploy --yes')));
+  const [, raced] = await Promise.all([site.ana, ben].map((actor) => actor.attempt('skep deploy --yes')));
+  // Both use one builder here, so the other build can take the image's tag. skep then advises another run.
+  const newer = raced?.text.includes('Another build has replaced') ? await ben.attempt('skep deploy --yes') : raced;
   expect([newer?.code, await site.page()], newer?.text).toEqual([0, '6 swordfish3']);
 });
 
