@@ -300,6 +300,48 @@ describe('the advice for a checkout that differs', () => {
     expect(await behind.differences()).toBe('');
   });
 
+  it('says what a push would undo on an older branch of the directory that sent it, and is a pull if that is behind', async () => {
+    const { controller, shop } = await aShop();
+    const laptop = controller.clone('shop');
+    laptop.git('checkout', '-b', 'later');
+    laptop.write(MON_FILE, wikiWith(2));
+    laptop.commit({ engine: 2, staging: 1 });
+    await laptop.push();
+    laptop.git('checkout', 'main');
+    expect(await laptop.differences()).toMatch(
+      /^demo: This checkout predates the controller's engine .*stacks.staging .*compose.yaml .*would undo that, and remove stacks.staging\.[^\n]*$/,
+    );
+    laptop.edit({ metadata: 2 });
+    expect(await laptop.differences()).toMatch(/newer .* metadata \([^)]*\)\. First resolve engine, stacks.staging, /);
+    laptop.git('checkout', '--', '.');
+    shop.git('pull', laptop.directory, 'later');
+    laptop.git('fetch');
+    expect(await laptop.differences()).toMatch(/^demo: This clone is behind .*staging .*compose.yaml .*Run: git pull$/);
+  });
+
+  it('is a push for an experiment that its directory has discarded, and for one that it has edited again', async () => {
+    const { controller, shop } = await aShop();
+    async function experiment(version: number): Promise<void> {
+      shop.write(MON_FILE, wikiWith(version));
+      shop.edit({ engine: version });
+      await shop.push();
+    }
+    await experiment(2);
+    shop.git('checkout', '--', '.');
+    await runAdvice(await shop.differences(), 'skep push demo', () => shop.push());
+    expect([controller.versions().engine, controller.file(MON_FILE)]).toEqual([1, wikiWith(0)]);
+    await experiment(3);
+    shop.write(MON_FILE, wikiWith(4));
+    shop.commit({ engine: 4 });
+    expect(await shop.differences()).toMatch(/^demo: This checkout is newer .*engine .*compose.yaml /);
+  });
+
+  it('says that a push removes what a commit has deleted', async () => {
+    const { shop } = await aShop();
+    shop.commit({ engine: undefined, mon: undefined });
+    expect(await shop.differences()).toMatch(/is newer .* A push removes engine, stacks.mon\. /);
+  });
+
   it('is --replace for the entry of an abandoned branch, and a reverted copy for its setting and file', async () => {
     const { controller } = await aShop();
     const laptop = controller.clone('shop');

@@ -1,25 +1,27 @@
+import { join } from 'node:path';
 import type { Caller } from '../../../base/caller.ts';
 import type { Paths } from '../../../model/paths.ts';
 import { isReleased } from '../../../model/stack-source.ts';
-import { collectClusterFiles, filterFiles, specsPath } from '../cluster-files.ts';
+import { collectClusterFiles, encodeFile, filterFiles, specsPath } from '../cluster-files.ts';
 import { saveControllerFile, saveControllerSpec } from '../controller-spec.ts';
 import { unseenPaths } from '../overwrite-check.ts';
 import { entryIn } from '../releases.ts';
 import { differingFilesOf } from './differing-files.ts';
 import { type Sent, withTakenParts } from './explain-merge.ts';
-import { ancestryOf } from './history.ts';
-import type { TwoSpecs } from './judge-part.ts';
+import { ancestryOf, historyOf } from './history.ts';
+import { createJudge, type TwoSpecs } from './judge-part.ts';
 import { withKeptFiles, withoutFilesOf } from './merge-files.ts';
 import { type Decision, mergeForPush, type SpecMerge } from './merge-spec.ts';
-import { originsIn } from './origins.ts';
+import { originsIn, type PartOrigin } from './origins.ts';
 import { ownershipOf, releaseHeadsIn } from './ownership.ts';
 import { filesOfOtherEntries } from './shared-files.ts';
-import { choicesOf, partsOf, stackOf, versionOf } from './spec-parts.ts';
+import { ABSENT, choicesOf, partsOf, stackOf, versionOf } from './spec-parts.ts';
 
 /** How a checkout's spec and files differ from the controller's, and what resolves each difference. It sends nothing. */
 
 /**
  * - `push`: the local version is newer.
+ * - `undo`: the local version is outdated, but a push sends it, because this directory sent the controller's.
  * - `pull`: the upstream branch has the controller's version.
  * - `replace`: a release with `--replace` sends this entry.
  * - `take`: the history must first have the controller's version.
@@ -28,7 +30,7 @@ import { choicesOf, partsOf, stackOf, versionOf } from './spec-parts.ts';
  * - `lacking`: a file that only the controller has. A push deletes it if it `isPushed`.
  * - `unlisted`: an entry that this file has never had or deleted, such as that of a preview.
  */
-export type Remedy = 'push' | 'pull' | 'replace' | 'take' | 'takeOther' | 'rename' | 'lacking' | 'unlisted';
+export type Remedy = 'push' | 'undo' | 'pull' | 'replace' | 'take' | 'takeOther' | 'rename' | 'lacking' | 'unlisted';
 
 export interface CheckoutDifference extends Sent {
   readonly remedy: Remedy;
@@ -61,9 +63,10 @@ export interface CheckoutComparison {
 
 export async function compareCheckout(specs: TwoSpecs, paths: Paths, caller: Caller): Promise<CheckoutComparison> {
   const merge = await mergeForPush(specs, [], paths, caller);
+  const outdated = await outdatedAmongSent(merge, paths, caller);
   const parts = merge.decisions.flatMap((decision): CheckoutDifference | [] => {
     const { part, origin, outcome, doubt } = decision;
-    const remedy = remedyOf(decision, specs);
+    const remedy = outdated.includes(part) ? 'undo' : remedyOf(decision, specs);
     if (!remedy) return [];
     const isAbsent = !partsOf(specs.local).has(part);
     const mayNeedCode = isReleased(entryIn(specs.local, stackOf(part) ?? '')) && hasOtherChoices(decision, specs);
@@ -77,12 +80,24 @@ export async function compareCheckout(specs: TwoSpecs, paths: Paths, caller: Cal
   const differences: CheckoutDifference[] = [];
   for (const one of [...parts, ...(await compareFiles(merge, paths, caller))]) {
     const { commit } = one.origin;
-    const isBehind = !one.isPushed && commit !== null && (await isInUpstream(commit)) && !(await isInHead(commit));
+    const mayBeBehind = !one.isPushed || one.remedy === 'undo';
+    const isBehind = mayBeBehind && commit !== null && (await isInUpstream(commit)) && !(await isInHead(commit));
     differences.push(isBehind ? { ...one, remedy: 'pull' } : one);
   }
   const next = differences.some(({ remedy }) => remedy === 'take') ? 'take' : 'takeOther';
   const taken = differences.filter(({ remedy }) => remedy === next);
   return { differences, takeCommand: await saveTaken(taken, merge, paths), isIncomplete: merge.isIncomplete };
+}
+
+/** The parts that a push sends only because this directory sent the controller's version, as after the checkout of an older branch. */
+async function outdatedAmongSent(merge: SpecMerge, paths: Paths, caller: Caller): Promise<readonly string[]> {
+  const sent = merge.decisions.filter(({ outcome, doubt }) => outcome === 'send' && doubt !== 'undoesOther');
+  if (sent.length === 0) return [];
+  const { judge } = await createJudge(merge, releaseHeadsIn(merge.pushed.files, merge.remote), paths, caller);
+  const outdated: string[] = [];
+  for (const { part } of sent)
+    if ((await judge(part, { ignoresResults: false, undoesOwn: false })).verdict === 'outdated') outdated.push(part);
+  return outdated;
 }
 
 const hasOtherChoices = ({ part, origin }: Sent, { local }: Pick<TwoSpecs, 'local'>): boolean =>
@@ -121,7 +136,15 @@ async function compareFiles(merge: SpecMerge, paths: Paths, caller: Caller): Pro
   const unseen = await unseenPaths(cluster, { sequence: 0, git: null, pushed }, project, paths, caller);
   const originOf = originsIn(pushed, remote);
   const releases = releaseHeadsIn(pushed.files, remote);
-  const { senderOf } = await ownershipOf(releases, ancestryOf(paths.specs, caller), paths.specs, caller);
+  const isInHead = ancestryOf(paths.specs, caller);
+  const { senderOf } = await ownershipOf(releases, isInHead, paths.specs, caller);
+  /** The history lacks the controller's version, and nobody has edited the file here since that was sent. */
+  async function isOutdated(file: string, { version, commit, at }: PartOrigin): Promise<boolean> {
+    if (version === ABSENT || (commit !== null && (await isInHead(commit)))) return false;
+    const history = historyOf(join(paths.specs, specsPath(file)), encodeFile, caller);
+    if (await history.hadSince(at, (content) => content === pushed.files[file])) return false;
+    return (await history.at('HEAD')) === files[file] && !(await history.changedSince(at, (content) => content));
+  }
   const shared = await filesOfOtherEntries(merge, [...partsOf(remote).keys()], files, paths, caller);
   const differences: CheckoutDifference[] = [];
   for (const file of differing) {
@@ -133,7 +156,8 @@ async function compareFiles(merge: SpecMerge, paths: Paths, caller: Caller): Pro
     }
     const isPushed = after[file] !== pushed.files[file] && !blocksPush;
     const take = (await senderOf(file, origin)) === 'other' ? 'takeOther' : 'take';
-    const remedy = isAbsent && !blocksPush ? 'lacking' : isPushed ? 'push' : take;
+    const push = isPushed && !isAbsent && (await isOutdated(file, origin)) ? 'undo' : 'push';
+    const remedy = isAbsent && !blocksPush ? 'lacking' : isPushed ? push : take;
     differences.push({ ...named, remedy, isPushed });
   }
   return differences;

@@ -34,12 +34,25 @@ export function describeDifferences(
     return `Commit any edits first, because the copy below overwrites them. To deploy yours instead, commit that copy, run ${revert},${release} and then ${push}${removal}. To copy the controller's version: ${takeCommand}`;
   }
   const undone = of('takeOther').flatMap(({ part, isPushed }) => (isPushed ? part : []));
-  const blockers = [...differences.flatMap(({ part, blocksPush }) => (blocksPush ? part : [])), ...undone];
+  const outdated = [...of('pull'), ...of('undo')].flatMap(({ part, isPushed }) => (isPushed ? part : []));
+  const refused = differences.flatMap(({ part, blocksPush }) => (blocksPush ? part : []));
+  const blockers = [...refused, ...undone, ...outdated];
+  function describeNeededCode(some: readonly CheckoutDifference[]): string {
+    const entries = some.filter(({ mayNeedCode }) => mayNeedCode);
+    const releases = entries.map(({ part }) => SKEP.deploy(cluster, stackOf(part) ?? '')).join(' and ');
+    return releases
+      ? ` A push sends no code. If ${partsIn(entries)} needs this checkout's code, as for a new port or a first release, first run ${releases} in that project's directory.`
+      : '';
+  }
   const absentFiles = partsIn(
     differences.filter(({ file, isAbsent, remedy }) => file && isAbsent && remedy !== 'pull'),
   );
   const lines = [
     ...line('pull', (names) => `This clone is behind the controller's ${names}. Run: ${pull}`),
+    ...line('undo', (names, some) => {
+      const absent = partsIn(some.filter(({ isAbsent }) => isAbsent));
+      return `This checkout predates the controller's ${names}, as after a switch to an older branch. To keep the controller's version, merge the branch that has it. A push from this directory would undo that${absent && `, and remove ${absent}`}.${describeNeededCode(some)} Only if you want that, run: ${push}`;
+    }),
     ...(absentFiles
       ? [
           `skep cannot tell whether ${absentFiles} was deleted here, or is not checked out. If this clone is behind, sparse or has an empty submodule, complete it before you take any step below.`,
@@ -83,15 +96,11 @@ export function describeDifferences(
         .join(' ');
     }),
     ...line('push', (names, some) => {
-      const entries = some.filter(({ mayNeedCode }) => mayNeedCode);
-      const releases = entries.map(({ part }) => SKEP.deploy(cluster, stackOf(part) ?? '')).join(' and ');
-      const caveat = releases
-        ? ` A push sends no code. If ${partsIn(entries)} needs this checkout's code, as for a new port or a first release, first run ${releases} in that project's directory.`
-        : '';
+      const own = partsIn(some.filter(({ isAbsent, isUnowned }) => isAbsent && !isUnowned));
       const unowned = partsIn(some.filter(({ isUnowned }) => isUnowned));
-      const removal = unowned && ` A push removes ${unowned}, which may belong to another repository.`;
+      const removal = `${own && ` A push removes ${own}.`}${unowned && ` A push removes ${unowned}, which may belong to another repository.`}`;
       const step = blockers.length > 0 ? `First resolve ${blockers.join(', ')}, and then run` : 'To send your version';
-      return `This checkout is newer than the controller's ${names}.${removal}${caveat} ${step}: ${push}`;
+      return `This checkout is newer than the controller's ${names}.${removal}${describeNeededCode(some)} ${step}: ${push}`;
     }),
   ];
   const shallow =
