@@ -280,9 +280,22 @@ describe('the advice for a checkout that differs', () => {
     await shop.release();
     await previous.release('shop', true);
     const lines = await shop.differences();
-    expect(lines).toMatch(/A push sends no code.*first run skep deploy .*skep push demo$/);
+    expect(lines).toMatch(/A push sends no code.*run skep deploy .*skep push demo$/);
     await runAdvice(lines, SKEP.deploy('demo', 'shop'), () => shop.release());
     await runAdvice(lines, SKEP.deploy('demo', 'staging'), () => shop.release('staging'));
+    expect([controller.versions(), await shop.differences()]).toEqual([shop.versions(), '']);
+  });
+
+  it("is also a release after the copy of a released stack's uncommitted entry", async () => {
+    const { controller, shop } = await aShop();
+    const experiment = controller.clone('shop');
+    experiment.edit({ shop: 2 });
+    await experiment.release();
+    const output = await shop.differences();
+    takeOffer({ output });
+    shop.commit();
+    shop.git('revert', '--no-edit', 'HEAD');
+    await runAdvice(output, SKEP.deploy('demo', 'shop'), () => shop.release());
     expect([controller.versions(), await shop.differences()]).toEqual([shop.versions(), '']);
   });
 

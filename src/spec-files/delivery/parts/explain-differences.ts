@@ -31,7 +31,7 @@ export function describeDifferences(
       return `To get a command that copies the controller's version, run in a writable clone: ${SKEP.status(cluster)}`;
     const absent = some.flatMap(({ part, isAbsent }) => (isAbsent ? part : []));
     const removal = absent.length > 0 ? `, which removes ${absent.join(', ')}` : '';
-    return `Commit any edits first, because the copy below overwrites them. To deploy yours instead, commit that copy, run ${revert},${release} and then ${push}${removal}. To copy the controller's version: ${takeCommand}`;
+    return `Commit any edits first, because the copy below overwrites them. To deploy yours instead, commit that copy, run ${revert},${release} and then ${push}${removal}.${describeNeededCode(some)} To copy the controller's version: ${takeCommand}`;
   }
   const undone = of('takeOther').flatMap(({ part, isPushed }) => (isPushed ? part : []));
   const outdated = [...of('pull'), ...of('undo')].flatMap(({ part, isPushed }) => (isPushed ? part : []));
@@ -41,7 +41,7 @@ export function describeDifferences(
     const entries = some.filter(({ mayNeedCode }) => mayNeedCode);
     const releases = entries.map(({ part }) => SKEP.deploy(cluster, stackOf(part) ?? '')).join(' and ');
     return releases
-      ? ` A push sends no code. If ${partsIn(entries)} needs this checkout's code, as for a new port or a first release, first run ${releases} in that project's directory.`
+      ? ` A push sends no code. If ${partsIn(entries)} needs this checkout's code, as for a new port or a first release, run ${releases} in that project's directory before the push.`
       : '';
   }
   const absentFiles = partsIn(
