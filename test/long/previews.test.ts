@@ -54,7 +54,8 @@ it('removes the services and secrets of a preview although deletionPolicy is Ret
   expect(await listed('service')).toContain('shop-pr-1_web');
   expect(await site.ana.type('skep status')).toContain('--remove-stack shop-pr-1');
   expect(await job('remove', 1)).toMatch(/removed stack shop-pr-1.*Deleted the release/s);
-  expect(await job('remove', 1)).toContain('nothing was removed');
+  // The status may predate the purge. skep then waits for the next one, and cannot say that the stack was gone already.
+  expect(await job('remove', 1)).not.toMatch(/Removing service|Deleted the release/);
   expect(await listed('service')).not.toContain('shop-pr-1_web');
   expect(await listed('volume')).toContain('shop-pr-1_rows');
   expect([await site.page(), await site.tasksOf('shop_web')]).toEqual(['1 swordfish1', tasks]);
