@@ -122,7 +122,7 @@ async function observeDataWork(
   };
   const work = record?.backups?.work;
   if (!work || work.isOver) return idle;
-  const helper = await data.observe(ref, work.machine, signal);
+  const helper = await data.observe({ ...ref, work: work.id }, work.machine, signal);
   if (!helper.ok || helper.value?.id === work.id || !needsRepository(work.act)) return { ...idle, helper };
   const repository = await stores.read(ref, signal);
   return { ...idle, helper, repositoryError: repository.ok ? null : repository.problem };

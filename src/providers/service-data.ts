@@ -24,13 +24,21 @@ export interface DataRef extends SwarmRef {
   readonly swarm?: SwarmId | null;
 }
 
+interface WorkRef extends SwarmRef {
+  /** The ID of the work whose result the caller records. Omitted: that of any container. */
+  readonly work?: string;
+}
+
 /**
  * Backs up and restores service data. One `skep-data` container per machine does the work, so no data passes through
  * skep.
  */
 export interface ServiceData {
-  /** The container on this machine, or null if there is none. */
-  observe(ref: SwarmRef, machine: MachineId, signal: AbortSignal): AsyncResult<DataHelper | null>;
+  /**
+   * The container on this machine, or null if there is none. The volumes that a return has emptied are deleted only when
+   * the caller records its result. Otherwise their absence would mean that an operator has discarded the move's files.
+   */
+  observe(ref: WorkRef, machine: MachineId, signal: AbortSignal): AsyncResult<DataHelper | null>;
   /**
    * Stops any other work on this machine and starts this one. Work already started under this ID continues, or stays
    * finished. Once accepted, `observe` reports the progress, including a failure to start.

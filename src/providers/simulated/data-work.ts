@@ -1,4 +1,5 @@
 import type { DataAction, DataResult, DataWork, Swap } from '../../model/data/data-work.ts';
+import { isMoveMark, timeOfMark } from '../../model/data/replaced-data.ts';
 import { type Snapshot, TAG } from '../../model/data/snapshot.ts';
 import { sha256 } from '../../model/hash.ts';
 import type { StackContainer } from '../stacks.ts';
@@ -210,6 +211,8 @@ function swap(world: World, machine: WorldMachine, service: string, { sources, m
     ({ replaced }) => replaced && replaced.mark === undoes && sources.includes(replaced.source),
   );
   if (!staged && undone.length === 0) return { problem: 'there is no data to swap in', isUnchanged: true };
+  const earlier = undone.find(({ returnedBy }) => returnedBy)?.returnedBy;
+  if (earlier) return repeatReturn(machine, sources, earlier);
   const replaced = setContentsAside(world, machine, sources, { service, mark });
   for (const source of sources) {
     const { hasUntil = 0, wroteAt = 0, writes = {} } = undone.find((one) => one.replaced?.source === source) ?? {};
@@ -217,8 +220,32 @@ function swap(world: World, machine: WorldMachine, service: string, { sources, m
     replaceContents(world, machine, source, contents);
     world.restores = { ...world.restores, [source]: { machine: machine.id, at: world.at } };
   }
-  for (const { kind, name } of undone) removeLocalResource(machine, kind, name);
+  for (const { kind, name, at, replaced: by } of undone) {
+    removeLocalResource(machine, kind, name);
+    if (by && isMoveMark(by.mark))
+      addLocalResource(machine, { kind, name, at, ...EMPTY, replaced: by, returnedBy: mark });
+  }
   unstage(machine, mark);
   machine.swaps = { ...machine.swaps, [mark]: replaced };
   return { problem: null, replaced };
+}
+
+/** The result of a return whose files an earlier one, with this mark, has already swapped in. */
+function repeatReturn({ things = [], swaps }: WorldMachine, sources: readonly string[], mark: string): DataResult {
+  const later = things.find(
+    ({ replaced }) =>
+      replaced && sources.includes(replaced.source) && (timeOfMark(replaced.mark) ?? 0) > (timeOfMark(mark) ?? 0),
+  );
+  return later
+    ? { problem: `the files of the move have since been replaced, and are in ${later.name}`, isUnchanged: true }
+    : { problem: null, replaced: swaps?.[mark] ?? [] };
+}
+
+/** The volumes of a move that the machine's finished return has emptied. */
+export function emptiedByReturn({ helper, things = [] }: WorldMachine): readonly string[] {
+  if (helper?.act.kind !== 'swap' || helper.result?.problem !== null) return [];
+  const { undoes, sources } = helper.act;
+  return things.flatMap(({ name, replaced, returnedBy }) =>
+    returnedBy && replaced && replaced.mark === undoes && sources.includes(replaced.source) ? name : [],
+  );
 }

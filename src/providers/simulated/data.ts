@@ -4,7 +4,7 @@ import type { MachineId } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { SwarmRef } from '../refs.ts';
 import type { ServiceData } from '../service-data.ts';
-import { snapshotsIn, startDataJob, unstage } from './data-work.ts';
+import { emptiedByReturn, snapshotsIn, startDataJob, unstage } from './data-work.ts';
 import type { SimulatedOptions } from './infrastructure.ts';
 import { gone, unreachableResult } from './problems.ts';
 import { isReached, machineOf, machineSpecOf } from './reach.ts';
@@ -35,10 +35,15 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
     });
 
   return {
-    async observe(ref, id) {
+    async observe(ref, id, signal) {
       const machine = reachableMachine(worlds.read(ref.cluster), id);
       if (!machine.ok) return machine;
       const { helper } = machine.value;
+      const emptied = (ref.work ?? helper?.id) === helper?.id ? emptiedByReturn(machine.value) : [];
+      if (emptied.length > 0)
+        await onMachine(ref, id, 'end-data-work', signal, (changed) => {
+          changed.things = (changed.things ?? []).filter(({ name }) => !emptied.includes(name));
+        });
       return ok(helper ? { id: helper.id, result: helper.result } : null);
     },
     async list(ref, id) {

@@ -112,6 +112,8 @@ export interface WorldLocalResource extends LocalDataItem {
   readonly writes?: Writes;
   /** Set for a volume of replaced data. */
   readonly replaced?: ReplacedBy & { readonly source: string };
+  /** The mark of the return that has emptied this volume of a move. It stays until the controller has seen that result. */
+  readonly returnedBy?: string;
 }
 
 /** Acknowledged writes: for each volume that tasks have written to, the time up to which they are included. */

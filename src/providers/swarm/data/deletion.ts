@@ -5,6 +5,7 @@ import { removeContainer } from '../../../docker/containers.ts';
 import { segment } from '../../../docker/engine.ts';
 import { isStatus, oneLine } from '../../../docker/problems.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
+import { isMoveMark, parseReplacedVolume } from '../../../model/data/replaced-data.ts';
 import { type FinishingStep, withCaveat } from './finishing.ts';
 import { HOST, renamingJob, TRASH, VOLUMES } from './host-access.ts';
 import { asLines, type NodeContext, type ScriptJob } from './job.ts';
@@ -38,6 +39,12 @@ export function deletionStep(context: NodeContext, output: string, result: DataR
       ),
   };
 }
+
+/** Whether the output requests the removal of a volume in which a move had set files aside. */
+export const requestsRemovalOfMovedFiles = (output: string): boolean =>
+  matching(jsonLines(output), volumeSchema).some(({ removeVolume }) =>
+    isMoveMark(parseReplacedVolume(removeVolume)?.mark ?? ''),
+  );
 
 /** Can be repeated. Skips volumes that a container uses. If a directory remains, the journals do too, for the next attempt. */
 export async function deleteRequested(context: NodeContext, output: string): Promise<void> {

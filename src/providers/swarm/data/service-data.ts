@@ -11,7 +11,7 @@ import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { BackupRepository, DataRef, ServiceData } from '../../service-data.ts';
 import type { ApiService } from '../api.ts';
-import { deletionStep } from './deletion.ts';
+import { deletionStep, requestsRemovalOfMovedFiles } from './deletion.ts';
 import { createFinisher } from './finishing.ts';
 import { type JobContext, JobError, type NodeContext, type ScriptJob } from './job.ts';
 import { prepareJob, removeJobResources } from './jobs.ts';
@@ -94,7 +94,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Req
   });
 
   return {
-    observe: ({ cluster }, machine, signal) =>
+    observe: ({ cluster, work }, machine, signal) =>
       tryEngineCall(`${DATA_CONTAINER} on ${machine}`, signal, async (): Promise<DataHelper | null> => {
         const startedWork = started.get(keyOf(cluster, machine));
         if (startedWork?.exited !== undefined)
@@ -112,6 +112,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Req
         }
         const { out, err } = await readLog(engine, DATA_CONTAINER, {}, signal);
         const result = await withVolumeAge(resultOf(container.State.ExitCode, out, err), engine, signal);
+        if (work !== undefined && work !== id && requestsRemovalOfMovedFiles(out)) return { id, result };
         const step =
           deletionStep(offlineContext(cluster, machine, container.Image, closed), out, result) ??
           sqliteCheck({ engine, container: DATA_CONTAINER, stdout: out, result }, closed);

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Swap } from '../../../model/data/data-work.ts';
-import { isMoveMark } from '../../../model/data/replaced-data.ts';
+import { isMoveMark, timeOfMark } from '../../../model/data/replaced-data.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { readingJob, renamingJob } from './host-access.ts';
 import { asLines, type ContainerMount, type JobContext, JobError, type ScriptJob } from './job.ts';
@@ -13,7 +13,9 @@ import {
   listJournals,
   pathsOf,
   replacedDirectory,
+  replacedLabelOf,
   VOLUME_KIND,
+  volumesOfKind,
 } from './journal.ts';
 import { jsonLines, matching } from './result.ts';
 import { createReturnJournal } from './return-journal.ts';
@@ -117,7 +119,23 @@ async function startedReturn(
     (journal) => journal.undoes === undoes && journal.areas.some(({ source }) => sources.includes(source)),
   );
   const progress = await readProgress(returns, context);
-  return returns.find((journal) => ['saving', 'placing', 'placed', 'done'].includes(progress(journal).state));
+  const started = returns.find((journal) => ['saving', 'placing', 'placed', 'done'].includes(progress(journal).state));
+  if (started && progress(started).state !== 'saving') await expectStillPlaced(started, context);
+  return started;
+}
+
+/** Rejects if a restore or a move has since taken the files that the return had placed out of the live volumes. */
+async function expectStillPlaced({ mark, areas }: Journal, { engine, signal }: JobContext): Promise<void> {
+  const later = (await volumesOfKind(engine, VOLUME_KIND.replaced, signal)).filter((volume) => {
+    const label = replacedLabelOf(volume);
+    const isLater = (timeOfMark(label.mark) ?? 0) > (timeOfMark(mark) ?? 0);
+    return isLater && areas.some(({ source }) => source === label.source);
+  });
+  if (later.length > 0)
+    throw new JobError(
+      `an interrupted return had already swapped files of the move in, and a restore or move has since replaced them. Look for them in ${later.map(({ Name }) => Name).join(', ')}`,
+      { isUnchanged: true },
+    );
 }
 
 function createUndoJournal(undone: Journal, mark: string, { engine, service, signal }: JobContext): Promise<Journal> {

@@ -561,6 +561,29 @@ describe('skep restore --undo --to', () => {
     else expect(shop.status().stacks?.[0]?.state).toBe('Healthy');
   });
 
+  it.each([
+    ['before', true],
+    ['after', false],
+  ])('can be repeated if its swap has ended unseen, and the destination is lost %s that', async (_, isLostFirst) => {
+    const shop = await afterSwitch();
+    const { acts, cluster, worlds } = shop.sim;
+    const from = shop.from as MachineId;
+    if (isLostFirst) await shop.destroy().then(shop.untilDown);
+    await shop.type(`${shop.back} --no-wait`);
+    await shop.until(() => worlds.read(cluster)?.machines.some(({ helper }) => helper?.act.kind === 'swap'));
+    await acts.refuseDataWork(cluster, from);
+    await acts.cutOff(cluster, from);
+    await shop.until(() => requestOf(shop)?.state === 'Failed');
+    if (!isLostFirst) await shop.destroy();
+    await acts.refuseDataWork(cluster, from, false);
+    await acts.heal(cluster, from);
+    await shop.wait(10 * 60_000);
+    expect(shop.machines()).toContain(from);
+    await runAdvice(await shop.untilDown(), shop.back, shop.type);
+    expect(shop.writesOn(from)).toMatchObject(shop.delivered);
+    expect(shop.status().volumes?.filter(({ moveSource }) => moveSource)).toEqual([]);
+  });
+
   it('does not start a service without backups on the source after a failed swap, and can be repeated', async () => {
     const shop = await afterSwitch({ ...UNSAVED, ...SAVED_FILES });
     const { sim } = shop;
