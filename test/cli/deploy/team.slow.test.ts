@@ -240,6 +240,21 @@ describe('a stack whose controller keeps its release', () => {
     expect([code, spec().spec.stacks?.[0]?.timeout], output).toEqual([0, '20m']);
   });
 
+  it('keeps the entry with its images when an older branch builds nothing, and takes both back with a build', async () => {
+    const { ana, spec } = await aReleasedTeam();
+    const timeout = () => spec().spec.stacks?.[0]?.timeout;
+    ana.git('checkout', '-b', 'trial');
+    const edited = withTimeout(ana.read('clusters/demo.yaml'), 20);
+    await ana.commit('Start slowly', { 'clusters/demo.yaml': edited, 'compose.yaml': composeWith(1) });
+    await ana.deploy();
+    ana.git('checkout', 'main');
+    const rotated = await ana.deploy({ buildMode: 'none', secrets: ['STRIPE_KEY'], env: { STRIPE_KEY: 'rotated1' } });
+    expect([rotated.code, timeout()], rotated.output).toEqual([0, '20m']);
+    expect(rotated.output).toContain('The controller keeps its stacks.shop');
+    const built = await ana.deploy();
+    expect([built.code, timeout()], built.output).toEqual([0, '10m']);
+  });
+
   it("writes a new route to a file that has reverted its copy of another repository's https", async () => {
     const { ana, clone } = await aReleasedTeam();
     const blog = clone('blog');

@@ -80,10 +80,13 @@ export async function chooseSpec(
   const isPipeline = caller.env.SKEP_PIPELINE === 'true';
   const isSecond = isSecondStackOn(controller, stack, project, isPipeline ? local : null);
   const unsent = keepsImages ? setImagesOf(local, stack, controller) : [];
+  const current = controller.releaseOf(stack);
+  // An entry goes back only with its code, which stays if the run keeps the built images.
+  const keepsCode = keepsImages && Object.keys(current?.entry.built ?? {}).length > 0;
   const scope = {
     stack,
     isOnlyEntry: isSecond && !(await isOnDefaultBranch(paths.specs, caller)),
-    replaces: async (commit: string) => isReplacing || isInRelease(commit, controller.releaseOf(stack), source, caller),
+    replaces: async (commit: string) => isReplacing || (!keepsCode && isInRelease(commit, current, source, caller)),
     hasImages: unsent.length > 0,
   };
   const isBranchJob = isPipeline && scope.isOnlyEntry;

@@ -15,7 +15,9 @@ export async function isInRelease(commit: string, current: StackSource | null, s
   const released = current.commit.commit;
   const { root, head } = await readWorkTree(source, caller);
   if (!root || !head) return false;
-  if (await isAncestor(root, commit, released, caller)) return true;
+  // After a run that built nothing, the images are those of another commit.
+  const tips = new Set([released, ...Object.values(current.imageCommits).map((image) => image.commit)]);
+  for (const tip of tips) if (await isAncestor(root, commit, tip, caller)) return true;
   // The merge fetches a shallow clone's history in steps, and then asks again. A commit would come with all of its own.
   if (!(await isShallow(root, caller)) && (await fetchCommit(root, released, caller)))
     return isAncestor(root, commit, released, caller);
