@@ -457,6 +457,49 @@ describe('the advice for a checkout that differs', () => {
     expect(await blog.differences()).toMatch(/newer than the controller's stacks.blog .*First resolve engine,/);
   });
 
+  it("ends its own copy's steps before a push that would undo another repository's setting", async () => {
+    const { controller, shop, blog } = await threeProjects();
+    shop.commit({ engine: 2 });
+    await shop.release();
+    blog.commit({ engine: 2 });
+    blog.commit({ engine: 1 });
+    const abandoned = controller.clone('blog');
+    abandoned.commit({ metadata: 2 });
+    await abandoned.release();
+    const output = await blog.differences();
+    expect(output).not.toContain('skep push');
+    takeOffer({ output });
+    blog.commit();
+    blog.git('revert', '--no-edit', 'HEAD');
+    takeOffer({ output: await blog.differences() });
+    blog.commit();
+    await runAdvice(await blog.differences(), 'skep push demo', () => blog.push());
+    expect([controller.versions(), await blog.differences()]).toMatchObject([{ engine: 2, metadata: 0 }, '']);
+  });
+
+  it.each(['blog', 'shop'])('is one copy for a removed entry and its file, in a clone of the %s', async (project) => {
+    const { controller, shop } = await aShop();
+    const clone = project === 'shop' ? controller.clone('shop') : controller.repository('blog', { ...shop.versions() });
+    shop.commit({ mon: undefined });
+    await shop.push();
+    const output = await clone.differences();
+    expect(output).toMatch(/^[^\n]* stacks.mon \(removed by shop[^\n]*compose.yaml \(absent\)[^\n]* cp [^\n]*$/);
+    takeOffer({ output });
+    expect(await clone.differences()).toBe('');
+  });
+
+  it("says that a push replaces another repository's file", async () => {
+    const { controller, shop } = await aShop();
+    const blog = controller.repository('blog', { ...shop.versions() });
+    shop.write(MON_FILE, wikiWith(2));
+    shop.commit();
+    await shop.push();
+    takeOffer({ output: await blog.differences() });
+    blog.commit();
+    blog.git('revert', '--no-edit', 'HEAD');
+    expect(await blog.differences()).toContain(`A push replaces another repository's version of ${MON_FILE}.`);
+  });
+
   it('is a remote for the repository whose entry blocks a push', async () => {
     const { controller, shop } = await aShop();
     const blog = controller.repository('blog', { engine: 1, blog: 1 }, false);

@@ -48,6 +48,8 @@ export interface CheckoutDifference extends Sent {
   readonly mayNeedCode?: boolean;
   /** An entry that the checkout lacks, and that is not certainly this repository's. */
   readonly isUnowned?: boolean;
+  /** A file whose version on the controller came from another repository. */
+  readonly isFromOther?: boolean;
 }
 
 export interface CheckoutComparison {
@@ -77,16 +79,32 @@ export async function compareCheckout(specs: TwoSpecs, paths: Paths, caller: Cal
     ancestryOf(paths.specs, caller),
     ancestryOf(paths.specs, caller, [], '@{upstream}'),
   ];
-  const differences: CheckoutDifference[] = [];
+  const found: CheckoutDifference[] = [];
   for (const one of [...parts, ...(await compareFiles(merge, paths, caller))]) {
     const { commit } = one.origin;
     const mayBeBehind = !one.isPushed || one.remedy === 'undo';
     const isBehind = mayBeBehind && commit !== null && (await isInUpstream(commit)) && !(await isInHead(commit));
-    differences.push(isBehind ? { ...one, remedy: 'pull' } : one);
+    found.push(isBehind ? { ...one, remedy: 'pull' } : one);
   }
+  const differences = withRemediesOfParts(found, specs, paths);
   const next = differences.some(({ remedy }) => remedy === 'take') ? 'take' : 'takeOther';
   const taken = differences.filter(({ remedy }) => remedy === next);
   return { differences, takeCommand: await saveTaken(taken, merge, paths), isIncomplete: merge.isIncomplete };
+}
+
+/** A file that the controller lacks has no sender and cannot be copied, so it shares the remedy of a part that cannot be pushed yet. */
+function withRemediesOfParts(all: readonly CheckoutDifference[], { local, pushed }: TwoSpecs, { specs }: Paths) {
+  const isUnsent = ({ file }: CheckoutDifference): boolean => file !== undefined && !(file in pushed.files);
+  if (!all.some(isUnsent)) return all;
+  const blocked = all.flatMap(({ part, file, isPushed, remedy }) => {
+    if (file || isPushed) return [];
+    const alone = withoutFilesOf((other) => other !== part, local);
+    return { remedy, files: collectClusterFiles(alone, specs, pushed.files).files };
+  });
+  return all.map((one) => {
+    const part = isUnsent(one) && blocked.find(({ files }) => (one.file ?? '') in files);
+    return part ? { ...one, remedy: part.remedy, isPushed: false } : one;
+  });
 }
 
 /** The parts that a push sends only because this directory sent the controller's version, as after the checkout of an older branch. */
@@ -155,10 +173,11 @@ async function compareFiles(merge: SpecMerge, paths: Paths, caller: Caller): Pro
       continue;
     }
     const isPushed = after[file] !== pushed.files[file] && !blocksPush;
-    const take = (await senderOf(file, origin)) === 'other' ? 'takeOther' : 'take';
+    const isFromOther = (await senderOf(file, origin)) === 'other';
+    const take = isFromOther ? 'takeOther' : 'take';
     const push = isPushed && !isAbsent && (await isOutdated(file, origin)) ? 'undo' : 'push';
     const remedy = isAbsent && !blocksPush ? 'lacking' : isPushed ? push : take;
-    differences.push({ ...named, remedy, isPushed });
+    differences.push({ ...named, remedy, isPushed, isFromOther });
   }
   return differences;
 }

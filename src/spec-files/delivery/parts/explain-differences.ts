@@ -26,12 +26,17 @@ export function describeDifferences(
   // A conflict stops that release, and the entry stops the push.
   const release = of('replace').length > 0 ? ' then the release with --replace below,' : '';
   const revert = ON_CONTROLLER_HOST.revertCommits(['HEAD']);
-  function describeCopy(some: readonly CheckoutDifference[]): string {
+  /** @param waiting what a push would also undo, and the next status therefore resolves first */
+  function describeCopy(some: readonly CheckoutDifference[], waiting: readonly string[] = []): string {
     if (!takeCommand)
       return `To get a command that copies the controller's version, run in a writable clone: ${SKEP.status(cluster)}`;
     const absent = some.flatMap(({ part, isAbsent }) => (isAbsent ? part : []));
     const removal = absent.length > 0 ? `, which removes ${absent.join(', ')}` : '';
-    return `Commit any edits first, because the copy below overwrites them. To deploy yours instead, commit that copy, run ${revert},${release} and then ${push}${removal}.${describeNeededCode(some)} To copy the controller's version: ${takeCommand}`;
+    const last =
+      waiting.length > 0
+        ? `${SKEP.status(cluster)} for the next step. Do not push yet, because that would also undo ${waiting.join(', ')}.`
+        : `${push}${removal}.${describeNeededCode(some)}`;
+    return `Commit any edits first, because the copy below overwrites them. To deploy yours instead, commit that copy, run ${revert},${release} and then ${last} To copy the controller's version: ${takeCommand}`;
   }
   const undone = of('takeOther').flatMap(({ part, isPushed }) => (isPushed ? part : []));
   const outdated = [...of('pull'), ...of('undo')].flatMap(({ part, isPushed }) => (isPushed ? part : []));
@@ -61,7 +66,7 @@ export function describeDifferences(
     ...line(
       'take',
       (names, some) =>
-        `The controller has another version of ${names}. If this clone is behind, run ${pull}. ${describeCopy(some)}`,
+        `The controller has another version of ${names}. If this clone is behind, run ${pull}. ${describeCopy(some, undone)}`,
     ),
     ...line('takeOther', (names, some) => {
       const effect = undone.length > 0 ? ` The next push from here would undo that for ${undone.join(', ')}.` : '';
@@ -99,8 +104,10 @@ export function describeDifferences(
       const own = partsIn(some.filter(({ isAbsent, isUnowned }) => isAbsent && !isUnowned));
       const unowned = partsIn(some.filter(({ isUnowned }) => isUnowned));
       const removal = `${own && ` A push removes ${own}.`}${unowned && ` A push removes ${unowned}, which may belong to another repository.`}`;
+      const others = partsIn(some.filter(({ isFromOther }) => isFromOther));
+      const replacement = others && ` A push replaces another repository's version of ${others}.`;
       const step = blockers.length > 0 ? `First resolve ${blockers.join(', ')}, and then run` : 'To send your version';
-      return `This checkout is newer than the controller's ${names}.${removal}${describeNeededCode(some)} ${step}: ${push}`;
+      return `This checkout is newer than the controller's ${names}.${removal}${replacement}${describeNeededCode(some)} ${step}: ${push}`;
     }),
   ];
   const shallow =
