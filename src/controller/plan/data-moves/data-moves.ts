@@ -1,5 +1,5 @@
 import type { MoveOrder } from '../../../model/data/move.ts';
-import { holdKind } from '../../../model/hold.ts';
+import { type Hold, holdKind } from '../../../model/hold.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Rollout } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
@@ -183,12 +183,23 @@ const waitFor = ({ machine }: Node, reason: string): Decision => ({
   waits: [dataWait(`the data of ${machine.id} does not move yet: ${reason}`)],
 });
 
+/** After `moveData` was turned off, the extra node may stay as the source of a later move. No other hold says why. */
+function extraNodeHolds({ poolNodes, outdated, pool }: PoolSnapshot, situation: LiveSituation): readonly Hold[] {
+  if (poolNodes.length <= pool.count) return [];
+  const failed = verificationsIn(situation).filter(({ shortfall }) => shortfall?.hasFailed);
+  return poolNodes.flatMap((node) => {
+    const own = outdated.has(node) ? [] : failed.filter(({ from }) => from === hostnameOf(node));
+    const report = verificationReport(own, node, `remove ${node.machine.id}`, situation);
+    return report && 'reason' in report ? report : [];
+  });
+}
+
 /** @param isNext false if another source goes first */
 function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSituation): Decision {
   const { node, snapshot, destination } = source;
   const { record, swarm, desired, facts, now } = situation;
   const { pool } = snapshot;
-  if (!pool.rollout.moveData) return { isBlocked: true };
+  if (!pool.rollout.moveData) return { isBlocked: true, holds: extraNodeHolds(snapshot, situation) };
   const volumes = volumesOn(node, situation);
   const unfinished = failedAsideOn(node, situation);
   const hold =
