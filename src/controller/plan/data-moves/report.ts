@@ -1,7 +1,8 @@
-import { SKEP } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
 import { lastGoodOf } from '../../../model/data/backups.ts';
 import type { Move } from '../../../model/data/move.ts';
 import { replacedIdOf, replacedKeyOf } from '../../../model/data/replaced-data.ts';
+import { isCurrent } from '../../../model/data/volumes.ts';
 import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { keptDiskAdvice } from '../../../model/instance.ts';
@@ -122,12 +123,14 @@ export function verificationReport(
     return dataWait(`${node.machine.id} stays until the move of ${service} is verified: ${shortfall.why}`);
   const { aside } = verification.unverified;
   const source = nodeNamed(from, situation)?.machine.id ?? from;
+  const isSourceDown = reachableNode(from, situation) === null;
   return {
     reason: 'LocalDataHeld',
     what: action,
     machine: node.machine.id,
     why: `the move of ${service} from ${from}${to && ` to ${to}`} is not verified: ${shortfall.why}`,
     ...clearedBy(
+      isSourceDown && `to use or delete the files on ${from}, first bring ${from} back`,
       returnPrerequisite(situation.record),
       ...remediesOf(verification, situation),
       aside
@@ -136,9 +139,19 @@ export function verificationReport(
             SKEP.removeReplaced(cluster, replacedIdOf(source, replacedKeyOf(aside))),
           )
         : commandStep(`to find the files on ${from}, run `, SKEP.listReplaced(cluster)),
+      isSourceDown && lostSourceStep(from, situation),
     ),
   };
 }
+
+/** Gives up a source that is down, where no command can delete the files. False while it has current data. */
+const lostSourceStep = (from: string, situation: LiveSituation): Advice =>
+  nodeNamed(from, situation)?.member?.state === 'down' &&
+  !currentCopies(situation).some((copy) => isCurrent(copy) && copy.disk?.node === from) &&
+  commandStep(
+    `or, if ${from} is permanently lost, let skep delete it with all its data: `,
+    REMEDIATION_COMMANDS.discardNodeData(situation.record.cluster, from),
+  );
 
 /** What an operator can do about a failed verification without deleting the files on the source. */
 function remediesOf(

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
-import { SKEP } from '../../../../src/model/commands.ts';
+import { REMEDIATION_COMMANDS, SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { formatUtcTime } from '../../../../src/model/iso-time.ts';
 import { withPinnedNode } from '../../../../src/model/policy/pinned-node.ts';
@@ -223,6 +223,36 @@ describe('a destination that is destroyed after the source has failed to set its
     await shop.until(shop.hold);
     expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
     expect(shop.hold()?.why).toContain('may have writes that the current data lacks');
+  });
+});
+
+describe('the hold of a failed verification whose source is down', () => {
+  it('says to bring that node back, and ends with the step that gives it up', async () => {
+    const shop = await afterSwitch();
+    const { acts, cluster } = shop.sim;
+    const discard = REMEDIATION_COMMANDS.discardNodeData('demo', shop.from);
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    expect(shop.hold()?.nextSteps?.map(({ command }) => command)).not.toContain(discard);
+    await acts.freeze(cluster, shop.from as MachineId);
+    await shop.wait(5 * 60_000);
+    const steps = shop.hold()?.nextSteps ?? [];
+    expect(steps[0]?.text).toContain(`bring ${shop.from} back`);
+    expect(steps.at(-1)).toMatchObject({ command: discard, losesData: true });
+    await acts.labelByHand(cluster, shop.from as MachineId, { 'skep.data': 'discard' });
+    await shop.untilReady();
+    expect(shop.machines()).not.toContain(shop.from);
+    expect(shop.status().volumes?.filter(({ moveSource }) => moveSource)).toEqual([]);
+  });
+
+  it('does not give up a source that has the current data', async () => {
+    const shop = await afterSwitch();
+    await shop.destroy();
+    await shop.untilDown();
+    await shop.type(SKEP.restoreLostNode('demo', shop.to));
+    await shop.sim.acts.freeze(shop.sim.cluster, shop.from as MachineId);
+    await shop.wait(5 * 60_000);
+    expect(shop.hold()?.nextSteps?.[0]?.text).toContain(`bring ${shop.from} back`);
+    expect(JSON.stringify(shop.hold())).not.toContain('skep.data=discard');
   });
 });
 
