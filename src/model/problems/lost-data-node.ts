@@ -21,11 +21,12 @@ export function withLostDataNode(problem: ClusterProblem, status: DataNodeInputs
   const lostVolumeOf = (user: string) =>
     status.volumes?.find(({ state, users }) => state === 'Unreachable' && users.includes(user));
   const volume = lostVolumeOf(name);
-  if (!volume) return problem;
   // The backup of another user of the volume has this service's data too.
-  const notice = [name, ...volume.users]
+  const notice = [name, ...(volume?.users ?? [])]
     .map((user) => status.notices?.find(({ kind, subject }) => kind === 'DataNodeLost' && subject?.name === user))
     .find(Boolean);
+  // The status lists no unreachable volume during a move, or on a node that discards its data.
+  if (!volume) return notice ? { ...problem, nextSteps: stepsOrText(notice.nextSteps, notice.cure) } : problem;
   // Without a backup there is no notice. A stack has steps that lose data while Degraded only for a lost node.
   const ofStack = status.stacks?.find((stack) => stack.name === service.stack && stack.state === 'Degraded')?.nextSteps;
   // Those steps are for one of its services, and another may have no backup, or be on another node.

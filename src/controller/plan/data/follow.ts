@@ -1,7 +1,7 @@
 import type { DataDisk } from '../../../model/data/data-disks.ts';
 import { userOf } from '../../../model/data/data-users.ts';
 import { needsOwnDisk, nodesRunning } from '../../../model/data/volume-locations.ts';
-import { isBind, isCurrent, isGuarded, type VolumeCopy } from '../../../model/data/volumes.ts';
+import { type Disk, isBind, isCurrent, isGuarded, type VolumeCopy } from '../../../model/data/volumes.ts';
 import {
   lacksPinConstraint,
   pinnedNodeFromConstraints,
@@ -35,9 +35,7 @@ export function followDisks(
   situation: LiveSituation,
 ): readonly VolumeCopy[] {
   const copies = withEmptied(source, recorded, situation);
-  const [destination] = holders.flatMap(
-    (service) => nodeNamed(newDataNodeOf(service, situation) ?? '', situation) ?? [],
-  );
+  const [destination] = holders.flatMap((service) => newDiskOf(service, situation) ?? []);
   if (destination) return relocated(source, copies, destination, holders);
   const heldDisks = holders.flatMap((service) => planDisk(service, situation).disk ?? []);
   const isOnHeldDisk = (copy: VolumeCopy) => heldDisks.find(({ node }) => isCurrent(copy) && node === copy.disk?.node);
@@ -47,6 +45,19 @@ export function followDisks(
     (updated, service) => followService(source, updated, service, holders, situation),
     holders.length > 0 ? copies.map(withoutLoss) : copies,
   );
+}
+
+/**
+ * The disk on which a restore or a move is starting the service. A move's destination counts even if it has vanished since
+ * the switch, because the service is pinned to it, and the copy on the source is no longer the current one.
+ */
+function newDiskOf(service: ServiceView, situation: LiveSituation): Disk | null {
+  const hostname = newDataNodeOf(service, situation);
+  if (hostname === null) return null;
+  const node = nodeNamed(hostname, situation);
+  if (node) return diskOf(node);
+  const { operation, move } = situation.record.backups ?? {};
+  return !operation && hostname === move?.to ? { node: hostname } : null;
 }
 
 /** Marks the copy on the node that the last move has emptied, if that move included this source. */
@@ -61,16 +72,15 @@ function withEmptied(source: string, copies: readonly VolumeCopy[], situation: L
 }
 
 /**
- * The copies after a restore or a move has put the data on `node`. Its copy becomes the current one, and supersedes the
+ * The copies after a restore or a move has put the data on `disk`. Its copy becomes the current one, and supersedes the
  * others.
  */
 function relocated(
   source: string,
   copies: readonly VolumeCopy[],
-  node: Node,
+  disk: Disk,
   holders: readonly ServiceView[],
 ): readonly VolumeCopy[] {
-  const disk = diskOf(node);
   const { mark: _, isGivenUp: __, isUnwritten: ___, ...facts } = copies.find(isCurrent) ?? {};
   const others = copies.filter((copy) => copy.disk?.node !== disk.node);
   return [

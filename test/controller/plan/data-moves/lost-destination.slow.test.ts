@@ -226,6 +226,30 @@ describe('a destination that is destroyed after the source has failed to set its
   });
 });
 
+describe('a destination that is destroyed before skep has observed the switch', () => {
+  it.each([
+    ['has set its files aside', false],
+    ['has failed to set its files aside', true],
+  ])('is replaced by the files on a source that %s', async (_, failsAside) => {
+    const shop = await aShop(DATABASE, 1);
+    const { acts, cluster, worlds } = shop.sim;
+    shop.commit('second');
+    await shop.untilPhase('start');
+    const { from = '', to = '' } = worlds.read(cluster)?.record?.backups?.move ?? {};
+    await shop.until(() => worlds.read(cluster)?.swarms[0]?.services[0]?.constraints.join().includes(to));
+    await acts.refuseDataWork(cluster, from as MachineId, failsAside);
+    await acts.removeMachine(cluster, to as MachineId);
+    await shop.untilPhase('over');
+    await acts.refuseDataWork(cluster, from as MachineId, false);
+    await shop.untilHeld();
+    const back = SKEP.returnToSource('demo', 'shop_db', from);
+    expect(problemsOf(shop.status())[0]?.nextSteps?.[0]?.command).toBe(back);
+    expect(shop.notifications.find((text) => text.includes('ServiceDown'))).toContain(back);
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    expect(await cli.run(...back.split(' ').slice(1)), said(cli)).toBe(0);
+  });
+});
+
 describe('the hold of a failed verification whose source is down', () => {
   it('says to bring that node back, and ends with the step that gives it up', async () => {
     const shop = await afterSwitch();
