@@ -14,7 +14,7 @@ import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { chromium } from 'playwright-core';
-import { comparePairs, machine, program, root } from './place.mjs';
+import { comparePairs, machine, measured, root } from './place.mjs';
 import { generateLoad } from './route-client.mjs';
 import { CLUSTER, openSingleNode } from './single-node.mjs';
 
@@ -139,8 +139,9 @@ async function idleUsageOf(place) {
 
 const places = [];
 try {
-  for (const [name, skep] of Object.entries({ 'bench-rc': program, 'bench-rb': resolve(baseline, 'bin/skep.js') })) {
-    places.push(await openSingleNode(name, { skep }));
+  for (const [name, checkout] of Object.entries({ 'bench-rc': measured, 'bench-rb': resolve(baseline) })) {
+    // The variable gives that checkout the SQLite of this Node.js.
+    places.push(await openSingleNode(name, { skep: join(checkout, 'bin/skep.js'), env: { BENCH_SKEP: checkout } }));
     await prepare(places.at(-1));
   }
   const [current, old] = places;
