@@ -3,6 +3,7 @@ import { localSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import {
   isAwaitingRestore,
+  NOWHERE,
   pinnedNodeFromConstraints,
   pinnedNodeFromLabels,
   withoutPinnedNode,
@@ -92,7 +93,13 @@ export function dataNodeOf(service: ServiceView, entry: ServiceBackupRecord, sit
   const backupNode = (entry.notRestored ?? lastGoodOf(entry))?.node;
   const isBackupNodeUnreachable = backupNode !== undefined && reachableNode(backupNode, situation) === null;
   const running = isBackupNodeUnreachable ? null : runningNode(service, entry, situation)?.node;
-  return entry.halfSwappedOn ?? pinOf(service) ?? running ?? backupNode ?? null;
+  return entry.halfSwappedOn ?? pinnedDataNodeOf(service, situation) ?? running ?? backupNode ?? null;
+}
+
+/** As `pinOf`. A service that follows a move is pinned to no node during the downtime, while its data is on the source. */
+function pinnedDataNodeOf(service: ServiceView, { record }: LiveSituation): string | null {
+  const pin = pinOf(service);
+  return pin === NOWHERE ? record.backups?.move?.from || null : pin;
 }
 
 /**

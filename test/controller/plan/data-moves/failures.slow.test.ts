@@ -3,7 +3,7 @@ import { fail, ok } from '../../../../src/base/result.ts';
 import { ON_SERVER, SKEP } from '../../../../src/model/commands.ts';
 import { replacedIdOf } from '../../../../src/model/data/replaced-data.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
-import { pinnedNodeFromConstraints } from '../../../../src/model/policy/pinned-node.ts';
+import { NOWHERE, pinnedNodeFromConstraints } from '../../../../src/model/policy/pinned-node.ts';
 import { problemsOf } from '../../../../src/model/problems/collect.ts';
 import type { ServiceData } from '../../../../src/providers/service-data.ts';
 import { snapshotsIn } from '../../../../src/providers/simulated/data-work.ts';
@@ -272,6 +272,23 @@ describe('a source that fails after the final copy', () => {
     await shop.untilHeld();
     expect([shop.pin(), shop.machines()]).toEqual([shop.source, shop.first]);
     expect(shop.snapshotsOfMoves()).toEqual([snapshot]);
+  });
+});
+
+describe('a backed-up service that is stopped for the move of another one', () => {
+  it.each([
+    ['works', false],
+    ['is lost', true],
+  ])('is not reported to have lost its data while the source %s', async (_, isLost) => {
+    const shop = await aRollout(SHOP);
+    shop.start();
+    await shop.untilPhase('last-bring');
+    shop.override('last-bring', null);
+    if (isLost) await shop.sim.acts.removeMachine(shop.sim.cluster, shop.source);
+    await shop.wait(2 * MINUTE);
+    expect([shop.move()?.service, shop.pin('shop_web')]).toEqual(['shop_cron', NOWHERE]);
+    expect(problemsOf(shop.status()).filter(({ subject }) => subject?.name === 'shop_web')).toEqual([]);
+    expect(shop.status().backups?.find(({ service }) => service === 'shop_web')?.node).toBe(shop.source);
   });
 });
 
