@@ -108,12 +108,12 @@ export function failedAsideHold({ machine }: Node, attempt: RolloutMove, situati
   };
 }
 
-/** Gives up a destination that has nothing but the download of a canceled move. False if it may have other data. */
-function discardAdvice({ from, to, volumes, why }: RolloutMove, situation: LiveSituation): Advice {
+/** Whether the attempt was canceled, its destination has nothing but its download, and its source has the original. */
+export function hasLeftOnlyDownload({ from, to, volumes, why }: RolloutMove, situation: LiveSituation): boolean {
   const destination = nodeNamed(to, situation);
   if (why === undefined || !destination?.member || !hasGuardedData(destination, situation)) return false;
   const { machine, member } = destination;
-  const { swarm, copies, record } = situation;
+  const { swarm, copies } = situation;
   const data = protectedDataOn(machine, member, swarm.services, swarm);
   const hasOnlyDownload =
     data.length > 0 &&
@@ -129,13 +129,17 @@ function discardAdvice({ from, to, volumes, why }: RolloutMove, situation: LiveS
     hasOnlyDownload &&
     // Otherwise the download may be the last copy.
     reachableNode(from, situation) !== null &&
-    !nodeNamed(from, situation)?.machine.leaving &&
-    commandStep(
-      `${to} has only the download of that move. To let skep delete that node: `,
-      REMEDIATION_COMMANDS.discardNodeData(record.cluster, to),
-    )
+    !nodeNamed(from, situation)?.machine.leaving
   );
 }
+
+/** Gives up a destination that has nothing but the download of a canceled move. False if it may have other data. */
+const discardAdvice = (attempt: RolloutMove, situation: LiveSituation): Advice =>
+  hasLeftOnlyDownload(attempt, situation) &&
+  commandStep(
+    `${attempt.to} has only the download of that move. To let skep delete that node: `,
+    REMEDIATION_COMMANDS.discardNodeData(situation.record.cluster, attempt.to),
+  );
 
 /** The hold on the replacement of a node if one of its volumes has had its attempt. Otherwise null. */
 export function attemptHold(

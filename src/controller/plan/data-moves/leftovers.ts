@@ -6,6 +6,7 @@ import type { LocalDataItem } from '../../../model/swarm/local-data-item.ts';
 import { displacementAdvice } from '../data/displacement-advice.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
+import { hasLeftOnlyDownload } from './attempts.ts';
 
 /** Explains a volume that keeps a node, although no service runs on it there. Each step affects only that volume. */
 
@@ -44,6 +45,9 @@ export function leftoverOf(
         steps: displacementAdvice(cluster, service, displaced, swarm),
       };
   }
+  const canceled = record.rollout?.moves?.findLast(({ to, volumes }) => to === hostname && volumes.includes(name));
+  if (canceled && hasLeftOnlyDownload(canceled, situation))
+    return { obstacle: `${name} has only the download of a canceled move from ${canceled.from}`, steps: [] };
   const copy = copies.find(({ source, disk }) => source === name && disk?.node === hostname);
   const isOutdated = copy?.mark === 'superseded' || copy?.mark === 'abandoned';
   // A stopped service, or a job, gets its data back with its next task.

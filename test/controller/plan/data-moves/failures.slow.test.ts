@@ -467,6 +467,21 @@ describe("a rollout's move whose work cannot be observed", () => {
     await shop.until(() => !shop.machines().includes(destination));
     expect([shop.pin(), shop.moved()]).toEqual([shop.source, []]);
   });
+
+  it('still explains that download once the machine spec has been corrected', async () => {
+    const shop = await aRollout();
+    shop.start();
+    await shop.until(() => shop.move()?.rounds === 1);
+    const destination = shop.destination();
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, destination);
+    await shop.untilHeld();
+    shop.start('third');
+    const hold = (await shop.untilHeld()).find(({ machine }) => machine === destination);
+    expect(hold?.why).toContain(`only the download of a canceled move from ${shop.source}`);
+    expect(hold?.nextSteps?.at(-1)?.command).toContain(`skep.data=discard ${destination}`);
+    await shop.sim.acts.labelByHand(shop.sim.cluster, destination, { 'skep.data': 'discard' });
+    await shop.untilReady();
+  });
 });
 
 describe("a rollout's move whose copy hangs", () => {
