@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { runCli } from '../../src/cli/run-cli.ts';
@@ -261,6 +261,17 @@ describe("the short name of another project's service", () => {
     await recordOrigin('shop', originOf(dir, join(dir, 'clusters'), await remoteOf(dir, context)));
     await recordOrigin('blog', originOf('/blog', '/blog/clusters', null));
     expect(await type('restart db')).toMatchObject(refusal('blog_db'));
+  });
+
+  it("is refused in a clone whose remote has an SSH alias for the project's host", async () => {
+    const { recordOrigin, dir, context, type } = await besideBlog();
+    execFileSync('sh', ['-c', 'git init -q && git remote add origin git@example.com:team/shop'], { cwd: dir });
+    await recordOrigin('shop', originOf(dir, join(dir, 'clusters'), await remoteOf(dir, context)));
+    execFileSync('git', ['remote', 'set-url', 'origin', 'git@work:team/shop'], { cwd: dir });
+    await writeFile(join(dir, 'ssh'), '#!/bin/sh\necho hostname example.com\n', { mode: 0o755 });
+    Object.assign(context, { env: { ...context.env, PATH: `${dir}:${process.env.PATH}` } });
+    expect(await type('restart db')).toMatchObject(refusal('blog_db'));
+    expect(await type('restart web')).toMatchObject(used('shop_web'));
   });
 
   it('works for a stack under after', async () => {

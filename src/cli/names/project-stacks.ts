@@ -9,6 +9,7 @@ import { projectNameOf } from '../../operations/deploy/choose-name.ts';
 import { copyDirectoriesOf, listedFilesOf } from '../../operations/deploy/locate-project.ts';
 import { readManifest } from '../../operations/deploy/project-copy.ts';
 import { isSameProject, originOf, type ProjectOrigin } from '../../operations/deploy/project-origin.ts';
+import { withKnownAddress } from '../../operations/deploy/recognize-project.ts';
 import { printable } from '../../report/printable.ts';
 import { findFiles } from '../../spec-files/default-files.ts';
 import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
@@ -69,7 +70,8 @@ export async function readProjectStacks(
   try {
     const source = realPathOf(context.cwd);
     const located = await findClusterSpec(cluster, paths);
-    const origin = originOf(source, paths.specs, await remoteOf(source, context));
+    const remote = await remoteOf(source, context);
+    const written = originOf(source, paths.specs, remote);
     const entries = stacks.map((stack) => entryIn(located, stack));
     // A colleague may have released a stack whose entry this clone lacks.
     const controller = entries.some((entry) => !entry || isReleased(entry))
@@ -81,7 +83,7 @@ export async function readProjectStacks(
       if (released?.directory) return released;
       if (!entry) return null;
       const [file = ''] = listedFilesOf(located, entry).compose;
-      if (realPathOf(dirname(file)) === source) return origin;
+      if (realPathOf(dirname(file)) === source) return written;
       const copy = copyDirectoriesOf(stack, located).find((directory) => isWithin(directory, file));
       return copy === undefined ? null : (await readManifest(copy)).origin;
     }
@@ -91,6 +93,12 @@ export async function readProjectStacks(
           required.includes(stack) ? Promise.reject(error) : null,
         ),
       ),
+    );
+    const origin = await withKnownAddress(
+      written,
+      remote,
+      origins.filter((one) => one !== null),
+      context,
     );
     const stacksWith = (matches: (other: ProjectOrigin) => boolean) =>
       stacks.filter((_, index) => {

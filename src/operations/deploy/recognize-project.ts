@@ -31,7 +31,12 @@ export async function recognizeProject(
   caller: Caller,
 ): Promise<{ readonly name: string; readonly origin: ProjectOrigin; readonly isRenamed: boolean }> {
   const { remote, copies, named } = checkout;
-  const origin = await withKnownAddress(checkout.origin, remote, copies, caller);
+  const origin = await withKnownAddress(
+    checkout.origin,
+    remote,
+    copies.map((stack) => stack.origin),
+    caller,
+  );
   const name = requested ?? chooseName({ ...checkout, origin });
   const unchanged = { name, origin, isRenamed: false };
   if (copies.some((stack) => isSameProject(origin, stack.origin))) return unchanged;
@@ -58,13 +63,13 @@ const renameOrFork = (stack: string, toSeparate: string) =>
   );
 
 /** Gives a checkout the identity of the stack that knows its address as an alias, or that its SSH alias leads to. */
-async function withKnownAddress(
+export async function withKnownAddress(
   origin: ProjectOrigin,
   remote: Remote | null,
-  stacks: readonly DeployedProject[],
+  deployed: readonly ProjectOrigin[],
   caller: Caller,
 ): Promise<ProjectOrigin> {
-  const origins = stacks.flatMap((stack) => (stack.origin.repository ? stack.origin : []));
+  const origins = deployed.filter(({ repository }) => repository);
   if (remote === null || origins.length === 0) return origin;
   const find = (url: string) =>
     origins.find((other) => digestsOf(other).includes(repositoryDigestOf({ ...remote, url })));
