@@ -240,6 +240,50 @@ describe('a stack whose controller keeps its release', () => {
     expect([code, spec().spec.stacks?.[0]?.timeout], output).toEqual([0, '20m']);
   });
 
+  it('takes the entry back with the code of a branch that was amended between two releases', async () => {
+    const { ana, spec } = await aReleasedTeam();
+    ana.git('checkout', '-b', 'trial');
+    await ana.commit('Start slowly', { 'clusters/demo.yaml': withTimeout(ana.read('clusters/demo.yaml'), 20) });
+    await ana.deploy();
+    ana.write({ 'compose.yaml': composeWith(1) });
+    ana.git('commit', '--all', '--amend', '--no-edit');
+    await ana.deploy();
+    ana.git('checkout', 'main');
+    const { code, output } = await ana.deploy();
+    expect([code, spec().spec.stacks?.[0]?.timeout], output).toEqual([0, '10m']);
+  });
+
+  it("gets main's entry again after the squash of an older branch that was amended between two releases", async () => {
+    const { ana, clone, runner, spec } = await aReleasedTeam();
+    const ben = clone('ben');
+    await ana.commit('Wait longer', { 'clusters/demo.yaml': withTimeout(ana.read('clusters/demo.yaml'), 20) });
+    await ana.deploy();
+    ben.git('checkout', '-b', 'hotfix');
+    await ben.commit('Repair it', { 'compose.yaml': composeWith(1) });
+    await ben.deploy({ isReplacing: true });
+    ben.write({ 'compose.yaml': composeWith(2) });
+    ben.git('commit', '--all', '--amend', '--no-edit');
+    await ben.deploy();
+    ben.git('push', 'origin', 'hotfix');
+    await pushCode(ana, 2);
+    const { code, output } = await runner().deploy({ env: { SKEP_PIPELINE: 'true' } });
+    expect([code, spec().spec.stacks?.[0]?.timeout], output).toEqual([0, '20m']);
+  });
+
+  it("keeps a colleague's later revert to the released entry, although the released commit has that version", async () => {
+    const { ana, clone, spec } = await aReleasedTeam();
+    await ana.deploy();
+    await ana.commit('Wait longer', { 'clusters/demo.yaml': withTimeout(ana.read('clusters/demo.yaml'), 20) });
+    ana.git('push');
+    await ana.push();
+    const ben = clone('ben');
+    await ben.commit('Later');
+    ben.git('revert', '--no-edit', 'HEAD~');
+    await ben.push();
+    const { code, output } = await ana.deploy();
+    expect([code, spec().spec.stacks?.[0]?.timeout], output).toEqual([0, '10m']);
+  });
+
   it('keeps the entry with its images when an older branch builds nothing, and takes both back with a build', async () => {
     const { ana, spec } = await aReleasedTeam();
     const timeout = () => spec().spec.stacks?.[0]?.timeout;

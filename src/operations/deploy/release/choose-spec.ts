@@ -18,6 +18,7 @@ import {
   withSenders,
 } from '../../../spec-files/delivery/parts/explain-merge.ts';
 import { mergeForRelease, partsWith, type SpecMerge } from '../../../spec-files/delivery/parts/merge-spec.ts';
+import type { PartOrigin } from '../../../spec-files/delivery/parts/origins.ts';
 import { isSecondStack, releaseHeadsIn } from '../../../spec-files/delivery/parts/ownership.ts';
 import { differingParts, entryPart, mergeParts } from '../../../spec-files/delivery/parts/spec-parts.ts';
 import type { ControllerFiles } from '../../../spec-files/delivery/release-store.ts';
@@ -28,7 +29,7 @@ import type { ProjectOrigin } from '../project-origin.ts';
 import { isOnDefaultBranch } from './branch-changes.ts';
 import { chooseSpecFiles } from './choose-files.ts';
 import { setImagesOf } from './entry-images.ts';
-import { isInRelease } from './released-entry.ts';
+import { isInRelease, wasReleasedWith } from './released-entry.ts';
 import { withoutResults } from './result-fields.ts';
 
 /** Decides which parts of the local spec go with a release. */
@@ -86,7 +87,12 @@ export async function chooseSpec(
   const scope = {
     stack,
     isOnlyEntry: isSecond && !(await isOnDefaultBranch(paths.specs, caller)),
-    replaces: async (commit: string) => isReplacing || (!keepsCode && isInRelease(commit, current, source, caller)),
+    async replaces(commit: string, origin: PartOrigin) {
+      if (isReplacing || keepsCode) return isReplacing;
+      return (
+        (await isInRelease(commit, current, source, caller)) || wasReleasedWith(origin, stack, current, local, caller)
+      );
+    },
     hasImages: unsent.length > 0,
   };
   const isBranchJob = isPipeline && scope.isOnlyEntry;

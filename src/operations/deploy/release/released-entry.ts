@@ -1,7 +1,11 @@
 import { gitLines, isAncestor } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import type { StackSource } from '../../../model/stack-source.ts';
+import { specHistoryOf } from '../../../spec-files/delivery/parts/history.ts';
+import type { PartOrigin } from '../../../spec-files/delivery/parts/origins.ts';
+import { choicesOf, entryPart, versionOf } from '../../../spec-files/delivery/parts/spec-parts.ts';
 import { fetchCommit } from '../../../spec-files/git-history.ts';
+import type { LocatedSpec } from '../../../spec-files/spec-files.ts';
 import { hasChanges } from './branch-changes.ts';
 import { readWorkTree } from './work-tree.ts';
 
@@ -23,6 +27,22 @@ export async function isInRelease(commit: string, current: StackSource | null, s
     return isAncestor(root, commit, released, caller);
   // The released commit may exist only in the clone that released it.
   return commit === released && current.branch !== undefined && hasChanges(root, head.commit, current.branch, caller);
+}
+
+/**
+ * Whether the current release's commit has the controller's entry. After an amend or a rebase, its history lacks the commit that
+ * first sent that entry. An entry that was sent after the release is a later decision, even if it is equal.
+ */
+export async function wasReleasedWith(
+  { version, at }: PartOrigin,
+  stack: string,
+  current: StackSource | null,
+  local: LocatedSpec,
+  caller: Caller,
+): Promise<boolean> {
+  if (!current?.commit || at > current.releasedAt) return false;
+  const parts = await specHistoryOf(local, caller).at(current.commit.commit);
+  return parts !== null && choicesOf(versionOf(parts, entryPart(stack))) === choicesOf(version);
 }
 
 const isShallow = async (root: string, caller: Caller): Promise<boolean> =>

@@ -7,6 +7,7 @@ import { searchHistory } from '../../git-history.ts';
 import type { LocatedSpec } from '../../spec-files.ts';
 import { entryIn } from '../releases.ts';
 import { createJudge, type Judgment, type TwoSpecs } from './judge-part.ts';
+import type { PartOrigin } from './origins.ts';
 import { isSecondStack, type ReleaseHeads, releaseHeadsIn } from './ownership.ts';
 import { ABSENT, choicesOf, differingParts, entryPart, mergeParts, partsOf, stackOf, versionOf } from './spec-parts.ts';
 
@@ -81,7 +82,7 @@ interface ReleaseScope {
   /** A second stack is released from another branch than the default one. */
   readonly isOnlyEntry: boolean;
   /** Whether the release replaces the code that this commit sent the stack's entry with. */
-  readonly replaces: (commit: string) => Promise<boolean>;
+  readonly replaces: (commit: string, origin: PartOrigin) => Promise<boolean>;
   /** The entry names images from `skep set-image`, which count as an edit. */
   readonly hasImages: boolean;
 }
@@ -114,7 +115,8 @@ export function mergeForRelease(specs: TwoSpecs, scope: ReleaseScope, paths: Pat
     // An entry belongs to the code of its commit. An uncommitted one could not be restored.
     const { commit } = judgment.origin;
     const wins =
-      isOwn && (theirs === ABSENT || (outcome !== 'send' && commit !== null && (await scope.replaces(commit))));
+      isOwn &&
+      (theirs === ABSENT || (outcome !== 'send' && commit !== null && (await scope.replaces(commit, judgment.origin))));
     return { ...judgment, isInScope: true, ...(wins ? { verdict: 'newer', outcome: 'send' } : { outcome }) };
   });
 }
