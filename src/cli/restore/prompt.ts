@@ -154,7 +154,10 @@ export function moveSourceSteps(
 ): readonly string[] {
   const { move } = status;
   const source = latestSourceOf(service, moveSourcesIn(status.volumes));
-  const hasSameWrites = move?.state === 'Moved' && source?.node === move.from;
+  const isSourceUp = status.nodes.some(
+    ({ name, state }) => name === source?.node && ['ready', 'leader', 'draining', 'drained', 'paused'].includes(state),
+  );
+  const hasSameWrites = move?.state === 'Moved' && source?.node === move.from && isSourceUp;
   const isInMove = move && [move.service, ...(move.with ?? [])].includes(service);
   const snapshot = isInMove && !hasSameWrites && move.keptSnapshot;
   return [

@@ -14,8 +14,8 @@ import type { InfrastructureView, Observed } from '../../model/observed.ts';
 import { isAwaitingRestore } from '../../model/policy/pinned-node.ts';
 import { isDestroyed, sinceDestroyed } from '../../model/problems/lost-data-node.ts';
 import {
-  keptSnapshotAdvice,
   lastBackupOfData,
+  movedCopiesAdvice,
   recoverySteps,
   returnPrerequisite,
 } from '../../model/problems/recovery-steps.ts';
@@ -303,7 +303,7 @@ function dataNodeNotice(
     what: `the data of ${service} is on ${node}, which is down or has left the swarm`,
     ...remediedBy(
       !isGone && (keptDiskAdvice(machines?.infrastructure.keptDisks, node) ?? `bring ${node} back`),
-      keptSnapshotAdvice(service, machines?.record.backups, source),
+      ...movedCopiesAdvice(service, machines?.record.backups, source, swarm.members),
       machines && source && returnPrerequisite(machines.record),
       ...recoverySteps(
         isGone ? sinceDestroyed(node) : 'if that node is permanently lost',

@@ -5,7 +5,7 @@ import type { MoveSource } from '../data/move-source.ts';
 import { type Advice, commandStep, losingData, type NextStep } from '../diagnosis.ts';
 import { formatUtcTime } from '../iso-time.ts';
 import type { ClusterRecord } from '../record.ts';
-import type { ServiceView } from '../swarm/swarm-view.ts';
+import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
 
 /** The choice between the copies of a service's data: its last backup, and the files on the source of a move. */
 
@@ -96,14 +96,28 @@ export const saveSnapshotStep = (condition: string, snapshot: string): NextStep 
   );
 
 /**
- * Precedes the restore of a backup for a service whose node is lost, if a move has left a later copy.
- * @param source the files to which the service can return. Those of a finished move have the same writes
+ * The steps that precede `recoverySteps`, for the copies that a move has left and that no command can use now.
+ * @param source the files to which the service can return, while their node is up
  */
-export function keptSnapshotAdvice(
+export function movedCopiesAdvice(
   service: string,
   record: MoveRecord | undefined,
   source: MoveSource | undefined,
-): Advice {
+  members: SwarmView['members'],
+): readonly Advice[] {
+  if (!source || members.some(({ hostname, state }) => hostname === source.node && state !== 'down'))
+    return [keptSnapshotAdvice(service, record, source)];
+  return [
+    `to use the files on ${source.node}, first bring ${source.node} back`,
+    keptSnapshotAdvice(service, record, undefined),
+  ];
+}
+
+/**
+ * Precedes the restore of a backup for a service whose node is lost, if a move has left a later copy.
+ * @param source the files to which the service can return. Those of a finished move have the same writes
+ */
+function keptSnapshotAdvice(service: string, record: MoveRecord | undefined, source: MoveSource | undefined): Advice {
   const move = record?.move;
   const snapshot = move && servicesInMove(move).includes(service) && keptSnapshotOf(record);
   if (!snapshot || (move.why === undefined && source?.node === move.from)) return false;

@@ -237,6 +237,31 @@ describe('a source that fails after the final copy', () => {
     expect(said(cli).replace(/\s+/g, ' ')).toContain(`The snapshot ${snapshot}`);
   });
 
+  it('names that snapshot while the source still exists, but is down', async () => {
+    const shop = await aRollout(DATABASE, {}, 2);
+    const { acts, cluster } = shop.sim;
+    shop.start();
+    await shop.untilPhase('last-bring');
+    const { from = '', to = '', copied } = shop.move() ?? {};
+    await acts.freeze(cluster, from as MachineId);
+    await shop.untilPhase('over');
+    await acts.removeMachine(cluster, to as MachineId);
+    await shop.wait(4 * MINUTE);
+    const save = ON_SERVER.saveSnapshot(copied?.id ?? '');
+    const down = () =>
+      problemsOf(shop.status()).filter(({ reason }) => ['ServiceDown', 'StackDegraded'].includes(reason));
+    expect
+      .soft(down().map(({ nextSteps }) => nextSteps?.slice(0, 2)))
+      .toMatchObject(Array(2).fill([{ text: expect.stringContaining(`bring ${from} back`) }, { command: save }]));
+    const cli = await createCliBeside(shop.sim, { answer: 'no' });
+    await cli.run('restore', 'demo', '--lost-node', to);
+    expect(said(cli).replace(/\s+/g, ' ')).toContain(save);
+
+    await acts.thaw(cluster, from as MachineId);
+    await shop.wait(MINUTE);
+    expect(down()[0]?.nextSteps?.[0]?.command).toBe(SKEP.returnToSource('demo', 'shop_db', from));
+  });
+
   it('is followed by a prompt backup from the destination, which supersedes that snapshot', async () => {
     const shop = await aRollout();
     shop.start();

@@ -7,8 +7,8 @@ import { pinOf } from '../../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
 import { isDestroyed, sinceDestroyed, startEmptyStep } from '../../../../model/problems/lost-data-node.ts';
 import {
-  keptSnapshotAdvice,
   lastBackupOfData,
+  movedCopiesAdvice,
   recoverySteps,
   returnPrerequisite,
 } from '../../../../model/problems/recovery-steps.ts';
@@ -173,13 +173,13 @@ function describePinnedWait(
   const good = lastBackupOfData(service, services, record.backups);
   const backup = good && { node: pinnedNode, at: good.at };
   const recovery = recoverySteps(ifLost, record.cluster, name, backup, source);
-  const finalCopy = keptSnapshotAdvice(name, record.backups, source);
+  const movedCopies = movedCopiesAdvice(name, record.backups, source, members);
   if (recovery.length > 0)
-    return diagnosed(waiting, withoutLoss, finalCopy, source && returnPrerequisite(record), ...recovery);
+    return diagnosed(waiting, withoutLoss, ...movedCopies, source && returnPrerequisite(record), ...recovery);
   return diagnosed(
     waiting,
     withoutLoss,
-    finalCopy,
+    ...movedCopies,
     // The repository may have backups of an earlier swarm.
     entry && commandStep(`${ifLost}, look for a backup with `, SKEP.listBackups(record.cluster, name)),
     startEmptyStep(entry ? 'without one' : ifLost),
