@@ -1,6 +1,7 @@
 import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
 import { lastGoodOf } from '../../../model/data/backups.ts';
 import type { Move } from '../../../model/data/move.ts';
+import { latestSourceOf, moveSourceOf } from '../../../model/data/move-source.ts';
 import { replacedIdOf, replacedKeyOf } from '../../../model/data/replaced-data.ts';
 import { isCurrent } from '../../../model/data/volumes.ts';
 import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
@@ -164,12 +165,16 @@ function remediesOf(
   if (reachableNode(to, situation) === null) {
     const entries = [service, ...files.services].flatMap((name) => record.backups?.services[name] ?? []);
     const backups = entries.flatMap((entry) => lastGoodOf(entry) ?? []);
-    const backup = backups.find(({ at }) => isBackupLater(at, files)) ?? backups[0];
+    // The data may have moved on from another source, whose files are then the later ones.
+    const sources = situation.copies.map((copy) => moveSourceOf(copy, record, situation.swarm.services));
+    const latest = latestSourceOf(service, [files, ...sources]) ?? files;
+    const backup = backups.find(({ at }) => isBackupLater(at, latest)) ?? backups[0];
     const isGone = isDestroyed(to, infrastructure, record.spec);
     const condition = isGone ? sinceDestroyed(to) : `if ${to} is permanently lost`;
     return [
       !isGone && (keptDiskAdvice(infrastructure.keptDisks, to) ?? `to lose no data, bring ${to} back`),
-      ...recoverySteps(condition, cluster, service, backup && { node: to, at: backup.at }, files),
+      ...recoverySteps(condition, cluster, service, backup && { node: to, at: backup.at }, latest),
+      latest.node !== from && returnStep('or', cluster, service, files),
     ];
   }
   const { lacksBackup } = shortfall ?? {};

@@ -357,6 +357,20 @@ describe('a destination that is lost later', () => {
   });
 });
 
+describe('a destination that is destroyed after two unverified moves', () => {
+  it('is first replaced by the files of the later move, also in the hold of the earlier source', async () => {
+    const shop = await afterSwitch(DATABASE, 2);
+    const third = shop.machines().find((id) => id.includes('web') && ![shop.from, shop.to].includes(id));
+    await shop.type(SKEP.move('demo', 'shop_db', third ?? ''));
+    await shop.sim.acts.removeMachine(shop.sim.cluster, third as MachineId);
+    shop.commit('second', { moveData: false });
+    await shop.untilDown();
+    const commands = shop.hold()?.nextSteps?.map(({ command }) => command);
+    expect(commands?.[0]).toBe(SKEP.returnToSource('demo', 'shop_db', shop.to));
+    expect(commands).toContain(shop.back);
+  });
+});
+
 describe('a return of a service that also mounts another volume', () => {
   const NONE = { ...HOME, 'skep.backup': 'none' };
   const db = postgres('rows', labelled(HOME));
