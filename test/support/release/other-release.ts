@@ -32,6 +32,7 @@ export const LATER = [
   'compose',
   'compose.isRunning',
   'compose.mounts',
+  'isReceived',
 ];
 
 /** A value as an older release writes and reads it: without the fields that came later. */
