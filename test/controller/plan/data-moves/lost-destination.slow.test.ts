@@ -625,7 +625,8 @@ describe('skep restore --undo --to', () => {
     await shop.until(() => requestOf(shop)?.state === 'Failed');
     await shop.wait(60_000);
     expect([...shop.seen.holds].filter((hold) => hold.includes('other data'))).toEqual([]);
-    if (isLost) expect((await shop.untilDown()).map(({ command }) => command)).toEqual([shop.back]);
+    const advised = [expect.stringMatching(/^restic restore last-copy-/), shop.back];
+    if (isLost) expect((await shop.untilDown()).flatMap(({ command }) => command ?? [])).toEqual(advised);
     else expect(shop.status().stacks?.[0]?.state).toBe('Healthy');
   });
 
