@@ -1,7 +1,9 @@
+import { X509Certificate } from 'node:crypto';
 import { type RealEngine, SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import type { OutsideActs } from './subject.ts';
 
 const ADDRESS = '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';
+const NODE_CERTIFICATE = '/var/lib/docker/swarm/certificates/swarm-node.crt';
 
 const inHostMode = (port: number): string => `mode=host,target=8080,published=${port}`;
 
@@ -17,6 +19,10 @@ export function realActs(engine: RealEngine): OutsideActs {
       const address = await engine.docker('inspect', '-f', ADDRESS, machine);
       await engine.docker('network', 'disconnect', `skep-${cluster}`, machine);
       return async () => void (await engine.docker('network', 'connect', '--ip', address, `skep-${cluster}`, machine));
+    },
+    async certifiedRoleOf(_, machine) {
+      const certificate = new X509Certificate(await engine.docker('exec', machine, 'cat', NODE_CERTIFICATE));
+      return String(certificate.toLegacyObject().subject.OU);
     },
     async removeNetwork({ cluster }) {
       const network = `skep-${cluster}`;

@@ -28,6 +28,8 @@ export interface OutsideActs {
   killMachine(ref: ClusterRef, machine: MachineId): Promise<void>;
   /** The machine's processes stand still, or it loses its network, until the answer is called. */
   harmMachine(ref: ClusterRef, machine: MachineId, how: 'frozen' | 'cut off'): Promise<() => Promise<void>>;
+  /** The role in the node's certificate on its disk. Simulated nodes have none. */
+  certifiedRoleOf?(ref: ClusterRef, machine: MachineId): Promise<string>;
   /** Somebody removes the network that the machines share. */
   removeNetwork(ref: ClusterRef): Promise<void>;
   /** Somebody deploys a service that starts its tasks first when it is updated, through this manager. */

@@ -364,6 +364,13 @@ export function swarmConformance(
       it('is the same swarm after all its machines lose power at once', async () => {
         const before = await look();
         const nodes = before.members.map(({ id }) => id);
+        // A demoted node that restarts with its manager's certificate tries to join Raft again, and stays in the state `error`.
+        const { certifiedRoleOf } = subject;
+        if (certifiedRoleOf)
+          await subject.eventually(
+            async () => expect(await certifiedRoleOf(ref, ids[2])).toBe('swarm-worker'),
+            SWARM_LIMIT_MS,
+          );
         for (const id of ids) await subject.killMachine(ref, id);
         for (const id of ids) must(await subject.provider.infrastructure.startMachine(ref, id, signal));
         await subject.eventually(async () => {
