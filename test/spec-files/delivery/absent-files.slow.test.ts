@@ -80,7 +80,7 @@ describe.each([
     if (isShared) await shop.push();
     expect(controller.file(RULE)).toBe(RULE);
     const lines = isShared ? await renameMount(shop) : await shop.differences();
-    expect(lines).toMatch(/A push deletes .*b.yml/);
+    expect(lines).toMatch(/A push removes .*b.yml/);
     await runAdvice(lines, 'skep push demo', () => shop.push());
     expect([controller.file(RULE), await shop.differences()]).toEqual(['', '']);
     expect('blog' in controller.versions()).toBe(isShared);

@@ -7,6 +7,7 @@ import { aSharedController, type Checkout, MON_FILE, type SharedController, take
  * gets. `SKEP_TEST_SEQUENCES` sets the number of sequences.
  */
 
+const MAX_ADVICE_STEPS = 8;
 const SEQUENCES = Number(process.env.SKEP_TEST_SEQUENCES ?? 2);
 
 const SETTINGS = ['metadata', 'engine'];
@@ -111,32 +112,33 @@ async function apply(world: World, { kind, subjects, isPush }: Step, n: number):
   }
 }
 
-/** Follows what `skep status` prints in a new clone of main, in the printed order. */
-async function followAdvice(world: World, clone = world.controller.clone('shop')): Promise<void> {
-  const output = await clone.differences();
-  if (/\bcp /.test(output)) {
+/** Takes the first step towards the clone's version that `skep status` has printed. */
+async function takeFirstStep(world: World, clone: Checkout, output: string): Promise<void> {
+  if (output.includes('To deploy yours instead')) {
     takeOffer({ output });
     clone.git('add', '--all');
     clone.commit();
     clone.git('revert', '--no-edit', 'HEAD');
-  }
-  if (output.includes('rename the mounted directory')) {
+  } else if (output.includes('skep deploy demo --name shop --replace')) await clone.release('shop', true);
+  // The entry of a repository without a remote may be one that this clone has not pulled.
+  else if (output.includes('prints a command that adds the entry')) takeOffer(await clone.push());
+  else if (output.includes('rename the mounted directory')) {
     clone.git('mv', 'clusters/stacks/mon/rules', 'clusters/stacks/mon/renamed');
     clone.write(MON_FILE, clone.read(MON_FILE).replace('./rules', './renamed'));
     clone.commit();
     world.main.write(MON_FILE, clone.read(MON_FILE));
-    return followAdvice(world, clone);
+  } else if (output.endsWith('skep push demo')) expect(await clone.push(), output).toMatchObject({ isRefused: false });
+}
+
+/** Follows `skep status` in a new clone of main until it names no difference. */
+async function followAdvice(world: World): Promise<void> {
+  const clone = world.controller.clone('shop');
+  const outputs = [await clone.differences()];
+  for (let output = outputs[0]; output && outputs.length <= MAX_ADVICE_STEPS; output = outputs.at(-1)) {
+    await takeFirstStep(world, clone, output);
+    outputs.push(await clone.differences());
   }
-  if (output.includes('skep deploy demo --name shop --replace')) await clone.release('shop', true);
-  const pushed = output.includes('skep push demo') ? await clone.push() : null;
-  if (output.includes('run skep status demo again')) return followAdvice(world, clone);
-  // The entry of a repository without a remote may be one that this clone has not pulled.
-  if (pushed?.isRefused && output.includes('prints a command that adds the entry')) {
-    takeOffer(pushed);
-    await clone.push();
-  }
-  const context = JSON.stringify({ output, pushed });
-  expect([differencesOf(world), await clone.differences()], `the advice works: ${context}`).toEqual([[], '']);
+  expect([differencesOf(world), outputs.at(-1)], `the advice works: ${outputs.join('\n\n')}`).toEqual([[], '']);
 }
 
 it("leaves each of main's parts and files in effect after its job, or names it", async () => {

@@ -42,8 +42,10 @@ describe('a release', () => {
     const result = await blog.release();
     expect(result).toEqual(note(/not change metadata \(sent by shop.*, engine \(sent by shop/));
     expect(controller.versions()).toMatchObject({ engine: 2, metadata: 2, shop: 1 });
-    expect((await blog.differences()).match(/^demo: Another .* would undo that for metadata, engine\./gm)).toHaveLength(
-      1,
+    const differences = await blog.differences();
+    expect(differences.match(/^demo: Another .* metadata .* engine /gm)).toHaveLength(1);
+    expect(differences).toContain(
+      ofShop ? "undoes another repository's change of metadata, engine." : 'Do not push yet',
     );
     const pushed = await runAdvice(result.output, 'skep push demo', () => blog.push());
     // Without the shop's remote, the blog looks like a clone that lacks an entry.
@@ -95,7 +97,7 @@ describe('a release', () => {
     const result = await blog.release('blog');
     expect(result).toEqual(note(/not change engine \(sent by shop.*stacks.mon \(sent by shop/));
     expect(controller.versions()).toMatchObject({ engine: 2, mon: 2 });
-    expect(await blog.differences()).toContain('would undo that for engine, stacks.mon');
+    expect(await blog.differences()).toContain("undoes another repository's change of engine, stacks.mon");
     await runAdvice(result.output, 'skep push demo', () => blog.push());
     expect(controller.versions()).toMatchObject({ engine: 1, mon: 1 });
   });
@@ -295,7 +297,7 @@ describe('the advice for a checkout that differs', () => {
     takeOffer({ output });
     shop.commit();
     shop.git('revert', '--no-edit', 'HEAD');
-    await runAdvice(output, SKEP.deploy('demo', 'shop'), () => shop.release());
+    await runAdvice(await shop.differences(), SKEP.deploy('demo', 'shop'), () => shop.release());
     expect([controller.versions(), await shop.differences()]).toEqual([shop.versions(), '']);
   });
 
@@ -322,10 +324,12 @@ describe('the advice for a checkout that differs', () => {
     await laptop.push();
     laptop.git('checkout', 'main');
     expect(await laptop.differences()).toMatch(
-      /^demo: This checkout predates the controller's engine .*stacks.staging .*compose.yaml .*would undo that, and remove stacks.staging\.[^\n]*$/,
+      /^demo: This checkout predates the controller's engine .*stacks.staging .*compose.yaml .*\n.*removes stacks.staging\. That undoes the later change of engine, [^\n]*$/,
     );
     laptop.edit({ metadata: 2 });
-    expect(await laptop.differences()).toMatch(/newer .* metadata \([^)]*\)\. First resolve engine, stacks.staging, /);
+    expect(await laptop.differences()).toMatch(
+      /sends your version of metadata, .*undoes the later change of engine, stacks.staging, .*Only if you want all of that/,
+    );
     laptop.git('checkout', '--', '.');
     shop.git('pull', laptop.directory, 'later');
     laptop.git('fetch');
@@ -352,7 +356,7 @@ describe('the advice for a checkout that differs', () => {
   it('says that a push removes what a commit has deleted', async () => {
     const { shop } = await aShop();
     shop.commit({ engine: undefined, mon: undefined });
-    expect(await shop.differences()).toMatch(/is newer .* A push removes engine, stacks.mon\. /);
+    expect(await shop.differences()).toMatch(/is newer .*\n.* A push removes engine, stacks.mon\. /);
   });
 
   it('is --replace for the entry of an abandoned branch, and a reverted copy for its setting and file', async () => {
@@ -429,8 +433,13 @@ describe('the advice for a checkout that differs', () => {
     blog.git('revert', '--no-edit', 'HEAD');
     await blog.release();
     expect(controller.versions()).toMatchObject({ metadata: 0, engine: 1 });
+    const output = await blog.differences();
+    expect(output).toMatch(/^demo: Another .* engine .*compose.yaml .*cp /);
+    takeOffer({ output });
+    blog.commit();
+    blog.git('revert', '--no-edit', 'HEAD');
     expect(await blog.differences()).toMatch(
-      /^demo: Another .* engine .*compose.yaml .*, which removes engine\. .*cp /,
+      /A push removes engine\. That undoes another repository's change of engine, /,
     );
   });
 
@@ -454,7 +463,25 @@ describe('the advice for a checkout that differs', () => {
     await shop.release();
     blog.commit({ engine: 2 });
     blog.commit({ engine: 1, blog: 2 });
-    expect(await blog.differences()).toMatch(/newer than the controller's stacks.blog .*First resolve engine,/);
+    expect(await blog.differences()).toMatch(
+      /newer than the controller's stacks.blog .*\n.* another repository's change of engine\. .*Only if you want all of that/,
+    );
+  });
+
+  it('is one push, with all of its effects, if several differences lead to it', async () => {
+    const { shop, blog } = await threeProjects();
+    shop.commit({ engine: 2 });
+    await shop.release();
+    blog.commit({ engine: 2 });
+    blog.commit({ engine: 1 });
+    blog.git('checkout', '-b', 'later');
+    blog.commit({ metadata: 2 });
+    await blog.release();
+    blog.git('checkout', 'main');
+    const lines = (await blog.differences()).split('\n');
+    expect(lines.filter((line) => line.includes('skep push'))).toEqual([
+      expect.stringMatching(/later change of metadata\. That undoes another repository's change of engine\./),
+    ]);
   });
 
   it("ends its own copy's steps before a push that would undo another repository's setting", async () => {
@@ -497,7 +524,7 @@ describe('the advice for a checkout that differs', () => {
     takeOffer({ output: await blog.differences() });
     blog.commit();
     blog.git('revert', '--no-edit', 'HEAD');
-    expect(await blog.differences()).toContain(`A push replaces another repository's version of ${MON_FILE}.`);
+    expect(await blog.differences()).toContain(`That undoes another repository's change of ${MON_FILE}.`);
   });
 
   it('is a remote for the repository whose entry blocks a push', async () => {
@@ -527,7 +554,7 @@ configs: {site: {file: site.conf}, own: {file: own.conf}}
     shop.commit();
     await shop.push();
     write('A=2\n');
-    expect((await shop.differences()).match(/stacks\/mon\/\S+/g)?.sort()).toEqual([
+    expect((await shop.differences()).match(/stacks\/mon\/\S+(?= \()/g)?.sort()).toEqual([
       'stacks/mon/site.conf',
       'stacks/mon/tag.env',
     ]);

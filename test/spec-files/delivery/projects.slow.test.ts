@@ -92,7 +92,7 @@ describe('repositories that share a cluster', () => {
     await shop.release('staging');
     route('shop');
     expect(await shop.release()).toEqual(
-      refusal(/duplicate "shop.test".*stacks.staging too, first run: skep push demo$/s),
+      refusal(/duplicate "shop.test".*stacks.staging too, first check .* run: skep push demo$/s),
     );
     expect([await shop.push(), await shop.release()]).toEqual([SILENT, SILENT]);
     expect(controller.spec()?.spec.stacks?.map(({ routes = [] }) => routes.length)).toEqual([1, 0, 0, 0]);

@@ -26,6 +26,9 @@ export const withSenders = (all: readonly Sent[], subject = ''): string =>
 
 const mergeFirst = ({ document }: LocatedSpec): string =>
   `Once that is merged, run on the default branch for the next step: ${SKEP.status(document.name ?? '')}`;
+/** A push sends more than the parts that one line names, and only the status lists all of that. */
+const checkedPush = (cluster: string): string =>
+  `check with ${SKEP.status(cluster)} what a push would change, and then run: ${SKEP.push(cluster)}`;
 const OF_CONTROLLER = "the controller's was ";
 
 export interface KeptFiles {
@@ -68,7 +71,7 @@ export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files 
     ),
   ];
   const seeStatus = `For the next steps, run in a clone: ${SKEP.status(cluster)}`;
-  const pushStep = (purpose: string) => (isBranchJob ? mergeFirst(local) : `${purpose}: ${SKEP.push(cluster)}`);
+  const pushStep = (purpose: string) => (isBranchJob ? mergeFirst(local) : `${purpose}, ${checkedPush(cluster)}`);
   const isSendable = undone.every(({ verdict }) => verdict !== 'conflict');
   return [
     outdated.length > 0 &&
@@ -141,7 +144,7 @@ export function assertMergeable(merge: SpecMerge): void {
       skipped.length > 0 && merge.isBranchJob
         ? `Nothing was sent. This release does not send the changes to ${skipped.join(', ')}. ${mergeFirst(local)}`
         : skipped.length > 0
-          ? `Nothing was sent. To send your changes to ${skipped.join(', ')} too, first run: ${SKEP.push(local.document.name ?? '')}`
+          ? `Nothing was sent. To send your changes to ${skipped.join(', ')} too, first ${checkedPush(local.document.name ?? '')}`
           : 'Nothing was sent. Correct your file, or first change the other part in its own repository.',
     ].join('\n'),
   );

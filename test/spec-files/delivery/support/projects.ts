@@ -24,6 +24,7 @@ import { findClusterSpec } from '../../../../src/spec-files/find-spec.ts';
 import { remoteOf } from '../../../../src/spec-files/git-remote.ts';
 import { temporaryDirectory } from '../../../controller/loop/support/specs.ts';
 import { aRelease } from '../../../support/releases.ts';
+import { runAdvice } from '../../../support/run-advice.ts';
 
 /** Git repositories that share the files of one controller. A release here has its spec's steps, and builds nothing. */
 
@@ -243,12 +244,13 @@ export const takeOffer = ({ output }: Pick<Result, 'output'>): void =>
 /** Takes the steps that a message lists after its `cp`. */
 export async function copyRevertAndPush(checkout: Checkout): Promise<void> {
   const output = await checkout.differences();
-  expect(output).toContain('commit that copy, run git revert HEAD, and then skep push demo');
+  expect(output).toContain('commit that copy, run git revert HEAD, and then skep status demo');
   takeOffer({ output });
   checkout.git('add', '--all');
   checkout.commit();
   checkout.git('revert', '--no-edit', 'HEAD');
-  expect((await checkout.push()).isRefused).toBe(false);
+  const pushed = await runAdvice(await checkout.differences(), 'skep push demo', () => checkout.push());
+  expect(pushed.isRefused).toBe(false);
 }
 
 /**
