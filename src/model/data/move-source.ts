@@ -3,6 +3,7 @@ import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterRecord } from '../record.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 import { recordedCopies } from './legacy-volumes.ts';
+import type { Move } from './move.ts';
 import type { ReplacedBy } from './replaced-data.ts';
 import type { VolumeCopy } from './volumes.ts';
 
@@ -20,17 +21,24 @@ export interface MoveSource {
   readonly restoredFrom?: number | undefined;
 }
 
-/** Whether the last move has failed to set this copy aside on its source, while its service is still on the destination. */
-export function isLeftInPlace(
+/**
+ * The move that has failed to set this copy aside on its source, while its service is still on the destination. The record
+ * has the last move, and a rollout also keeps its own.
+ */
+export function moveThatLeftInPlace(
   { source, disk, mark, unverified }: VolumeCopy,
-  { backups, spec }: Pick<ClusterRecord, 'backups' | 'spec'>,
+  { backups, rollout, spec }: Pick<ClusterRecord, 'backups' | 'rollout' | 'spec'>,
   services: readonly ServiceView[],
-): boolean {
-  const { move } = backups ?? {};
-  if (move?.phase !== 'over' || move.why !== undefined || move.trouble === undefined) return false;
-  if (mark !== 'superseded' || unverified || usesExistingMachines(spec.spec.provider)) return false;
-  const isSwitched = services.some((view) => view.name === move.service && pinnedNodeFromConstraints(view) === move.to);
-  return isSwitched && move.from === disk?.node && move.sources.includes(source);
+): Move | undefined {
+  if (mark !== 'superseded' || unverified || usesExistingMachines(spec.spec.provider)) return undefined;
+  const moves = [backups?.move, ...(rollout?.moves ?? []).map(({ failedAside }) => failedAside)];
+  return moves.find((move) => {
+    if (move?.phase !== 'over' || move.why !== undefined || move.trouble === undefined) return false;
+    const isSwitched = services.some(
+      (view) => view.name === move.service && pinnedNodeFromConstraints(view) === move.to,
+    );
+    return isSwitched && move.from === disk?.node && move.sources.includes(source);
+  });
 }
 
 /**
@@ -64,27 +72,27 @@ function returningServicesOf(
 /** Null unless the copy is on the source of an unverified move, or of one that has yet to set its files aside. */
 export function moveSourceOf(
   copy: VolumeCopy,
-  record: Pick<ClusterRecord, 'backups' | 'data' | 'spec'>,
+  record: Pick<ClusterRecord, 'backups' | 'data' | 'rollout' | 'spec'>,
   services: readonly ServiceView[],
 ): MoveSource | null {
   const { source, disk, unverified } = copy;
   const { backups, spec } = record;
   const { move } = backups ?? {};
-  const isInPlace = isLeftInPlace(copy, record, services);
+  const inPlace = moveThatLeftInPlace(copy, record, services);
   const isEnding =
     move !== undefined &&
     (move.phase === 'aside' || move.emptied === move.from) &&
     move.from === disk?.node &&
     move.sources.includes(source) &&
     !usesExistingMachines(spec.spec.provider);
-  const until =
-    move && (isEnding || isInPlace) ? (move.stoppedAt ?? move.since) : (unverified?.stoppedAt ?? unverified?.at);
+  const unfinished = isEnding ? move : inPlace;
+  const until = unfinished ? (unfinished.stoppedAt ?? unfinished.since) : (unverified?.stoppedAt ?? unverified?.at);
   if (!disk || until === undefined) return null;
   const users = services.filter(({ localData }) => localData.includes(source));
   const restore = users
     .flatMap(({ name }) => backups?.services[name]?.aside ?? [])
     .find(({ at = 0, setup }) => at > until && !setup);
-  const isReplaced = isInPlace ? restore !== undefined : unverified?.to === '';
+  const isReplaced = inPlace ? restore !== undefined : unverified?.to === '';
   const isDiverged = !isEnding && (isReplaced || users.some(({ displaced }) => displaced));
   return {
     node: disk.node,

@@ -25,7 +25,7 @@ import { outcomeOf } from './outcome.ts';
 import { withinBudget } from './record-budget.ts';
 import { isRestoreWaiting, nextRequest } from './requests.ts';
 import { advanceRestore } from './restore.ts';
-import { needsAsideForReturn } from './return.ts';
+import { moveAwaitedByReturn } from './return.ts';
 import { msUntilDue, nextRoutine } from './schedule.ts';
 import { statesOf } from './state.ts';
 import type { PhaseInput, Transition } from './transition.ts';
@@ -128,10 +128,11 @@ function decide(backups: BackupsRecord, situation: LiveSituation, order?: MoveOr
   const declared = situation.desired.spec.spec.backups;
   if (!declared) return { steps: [], nextRecord: backups, requeueAfterMs: null };
 
-  if (backups.move && needsAsideForReturn(backups.move, situation))
+  const awaited = moveAwaitedByReturn(situation);
+  if (awaited)
     return {
       steps: [],
-      nextRecord: { ...backups, ...repeatAside(backups.move, situation) },
+      nextRecord: { ...backups, ...repeatAside(awaited, situation) },
       requeueAfterMs: POLL_MS.next,
     };
   const next = nextRequest(backups.services, situation);

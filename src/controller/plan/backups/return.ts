@@ -1,7 +1,7 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { type Move, servicesInMove } from '../../../model/data/move.ts';
-import { isLeftInPlace, isReturnedWith, moveSourceOf } from '../../../model/data/move-source.ts';
+import { isReturnedWith, moveSourceOf, moveThatLeftInPlace } from '../../../model/data/move-source.ts';
 import type { RestoreOperation } from '../../../model/data/operation.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
 import type { VolumeCopy } from '../../../model/data/volumes.ts';
@@ -29,10 +29,11 @@ export function planReturn(
   const [move] = copies
     .flatMap((copy) => (returnsService(copy) && copy.unverified) || [])
     .sort((a, b) => (b.stoppedAt ?? b.at) - (a.stoppedAt ?? a.at));
-  if (copies.some((copy) => isLeftInPlace(copy, situation.record, situation.swarm.services)))
+  const [unfinished] = movesThatLeftInPlace(copies, situation);
+  if (unfinished)
     return fail(
       reachableNode(source, situation)
-        ? `skep could not prepare the files on ${source}: ${situation.record.backups?.move?.trouble}. Fix the cause, and repeat the command`
+        ? `skep could not prepare the files on ${source}: ${unfinished.trouble}. Fix the cause, and repeat the command`
         : `${source} is unreachable`,
     );
   if (!move) return fail(`${source} is not the source of an unverified move of ${service.name}`);
@@ -48,20 +49,25 @@ export function planReturn(
 }
 
 /**
- * Whether a return waits for the files that the move has failed to set aside. That phase is repeated first, once for each
- * request, because it may have moved only some of them.
+ * The move whose failed `aside` phase a return waits for. That phase is repeated first, once for each request, because it may
+ * have moved only some of the files.
  */
-export function needsAsideForReturn(move: Move, situation: LiveSituation): boolean {
-  const { record, copies, swarm } = situation;
-  return (
-    copies.some((copy) => isLeftInPlace(copy, record, swarm.services)) &&
-    reachableNode(move.from, situation) !== null &&
-    pendingRequests(record).some(
-      ({ ref, intent, service }) =>
-        ref.kind === 'Undo' && intent.to === move.from && ref.at > move.since && servicesInMove(move).includes(service),
-    )
+export function moveAwaitedByReturn(situation: LiveSituation): Move | undefined {
+  const { record, copies } = situation;
+  const returns = pendingRequests(record).filter(({ ref, intent }) => ref.kind === 'Undo' && intent.to);
+  if (returns.length === 0) return undefined;
+  return movesThatLeftInPlace(copies, situation).find(
+    (move) =>
+      reachableNode(move.from, situation) !== null &&
+      returns.some(
+        ({ ref, intent, service }) =>
+          intent.to === move.from && ref.at > move.since && servicesInMove(move).includes(service),
+      ),
   );
 }
+
+const movesThatLeftInPlace = (copies: readonly VolumeCopy[], { record, swarm }: LiveSituation): readonly Move[] =>
+  copies.flatMap((copy) => moveThatLeftInPlace(copy, record, swarm.services) ?? []);
 
 /** What the database ran before a major upgrade that came after this time, and has not been undone. */
 function setupBefore(time: number, { aside, upgraded }: Partial<ServiceBackupRecord> = {}) {

@@ -49,7 +49,8 @@ export function withAttempt(rollout: Rollout, attempt: Attempt, situation: Situa
 }
 
 /** The rollout with the start or the outcome of its move, as this reconciliation records that move. */
-export function withMove(rollout: Rollout | null, move: Move | undefined, situation: Situation): Rollout | null {
+export function withMove(recorded: Rollout | null, move: Move | undefined, situation: Situation): Rollout | null {
+  const rollout = recorded && move ? withoutDisturbedAside(recorded, move) : recorded;
   if (!rollout || !move?.rollout) return rollout;
   const { sources: volumes, from, to, asked, why } = move;
   const isKnown = asked === situation.record.backups?.move?.asked || rollout.moves?.some(({ at }) => at === asked);
@@ -68,6 +69,21 @@ export function withMove(rollout: Rollout | null, move: Move | undefined, situat
     };
   });
   return moves ? { ...rollout, moves } : rollout;
+}
+
+/**
+ * The rollout without a failed `aside` on the destination of this move. Even a canceled move takes those files out of their
+ * volume, so repeating the phase would set an empty volume aside, and offer a return to it.
+ */
+function withoutDisturbedAside(rollout: Rollout, { to, sources }: Move): Rollout {
+  const isDisturbed = ({ from, volumes, failedAside }: RolloutMove): boolean =>
+    failedAside !== undefined && from === to && volumes.some((volume) => sources.includes(volume));
+  if (!rollout.moves?.some(isDisturbed)) return rollout;
+  const moves = rollout.moves.map((attempt) => {
+    const { failedAside: _, ...rest } = attempt;
+    return isDisturbed(attempt) ? rest : attempt;
+  });
+  return { ...rollout, moves };
 }
 
 /** The attempt with the failure of its move's phase `aside`, or without it while a retry repeats that phase. */

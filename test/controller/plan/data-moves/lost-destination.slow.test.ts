@@ -206,6 +206,38 @@ describe('a destination that is destroyed after the source has failed to set its
     expect(shop.machines().map((node) => shop.writesOn(node))).toContainEqual(expect.objectContaining(shop.delivered));
   });
 
+  it('is still replaced by those files after the request of another move', async () => {
+    const shop = await afterSwitch(DATABASE, 1, true);
+    await shop.destroy();
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId, false);
+    await shop.untilDown();
+    shop.commit('second', {}, { workers: [{ name: 'web', count: 2 }] });
+    const other = () =>
+      shop.status().nodes.find(({ name, role, state }) => name !== shop.from && role === 'worker' && state === 'ready');
+    await shop.until(() => other() && other()?.name !== shop.to);
+    await shop.cli.run('move', 'demo', 'shop_db', other()?.name ?? '');
+    await shop.wait(60_000);
+    expect(shop.sim.worlds.read(shop.sim.cluster)?.record?.backups?.move?.to, said(shop.cli)).toBe(other()?.name);
+    await runAdvice(await shop.untilDown(), shop.back, shop.type);
+    expect(Object.keys(shop.delivered)).toHaveLength(1);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+  });
+
+  it('is not replaced by the empty volume that a failed move back has left there', async () => {
+    const shop = await afterSwitch(DATABASE, 1, true);
+    await shop.destroy();
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId, false);
+    await shop.untilDown();
+    expect(await shop.cli.run(...SKEP.move('demo', 'shop_db', shop.from).split(' ').slice(1))).toBe(1);
+    await shop.wait(60_000);
+    expect(shop.writesOn(shop.from)).not.toMatchObject(shop.delivered);
+    expect((await shop.untilDown()).map(({ command }) => command)).not.toContain(shop.back);
+    expect(await shop.cli.run(...shop.back.split(' ').slice(1)), said(shop.cli)).toBe(2);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.wait(300_000);
+    expect(shop.machines()).toContain(shop.from);
+  });
+
   it('leaves those files with a warning once an older backup is restored on a third node', async () => {
     const shop = await afterSwitch(DATABASE, 1, true);
     await shop.destroy();
