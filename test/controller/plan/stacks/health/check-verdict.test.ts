@@ -55,6 +55,21 @@ describe('a route that has never passed', () => {
   });
 });
 
+describe('a route that gets a wrong port while a release is watched', () => {
+  it('does not fail that release', async () => {
+    const entry = { format: 'Compose', edition: 2, onFailure: 'Rollback', timeout: '2m', watch: '10m' };
+    const shop = await aRoutedShop(APP, entry);
+    await shop.deploy({ ...APP, web: service('web:2') });
+    const edited = { name: 'shop', compose: ['shop.yaml'], ...entry, routes: [{ ...SHOP, port: 8081 }] };
+    shop.sim.declare({ workers: { web: 2 }, spec: { stacks: [edited] } });
+    shop.site.status = 502;
+    await shop.reconcileFor(90_000);
+    expect(await shop.running()).toEqual(['web:2×1', 'worker:1×1']);
+    expect(shop.status().httpChecks).toMatchObject([{ state: 'Failing', verdict: 'Unrelated' }]);
+    expect(reasonsOf(shop)).toContain('SiteDown');
+  });
+});
+
 describe('a deployment that stops a service', () => {
   it.each<[string, object, number | null | undefined, string[]]>([
     ['a route', {}, undefined, ['SiteStopped']],
