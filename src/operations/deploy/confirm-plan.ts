@@ -17,6 +17,8 @@ export function changesNothing(plan: DeployPlan, preview: StackPreview | null): 
   if (!release) return controller.set === null && !copy?.write.length && !copy?.remove.length;
   // A new address of the repository is recorded, so that the next run needs no --name.
   if (plan.project.origin.aliases !== release.current?.origin.aliases) return false;
+  // So is its first remote, without which other repositories cannot tell whose entry this is.
+  if (plan.project.origin.repository && !release.current?.origin.repository) return false;
   return !sendsSpec(plan, release) && repeatsRelease(plan, release);
 }
 

@@ -2,6 +2,7 @@ import { execFileSync, execSync } from 'node:child_process';
 import { chmodSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { specOf } from '../support/compose-project.ts';
 import { aReleasedTeam, aTeam, composeWith, DEVELOPMENT_ENV, PRODUCTION_ENV, type Team } from '../support/team.ts';
 
 type Clone = Team['ana'];
@@ -114,6 +115,23 @@ describe('a checkout whose remote has another address', () => {
     });
     expect([namesOf(team), team.release()]).toEqual([['shop', 'outlet', 'kiosk'], before]);
   });
+});
+
+it("the release of an unchanged commit records a new remote, so that another repository's push succeeds", async () => {
+  const team = await aReleasedTeam();
+  const blog = team.clone('blog');
+  blog.git('remote', 'remove', 'origin');
+  blog.git('checkout', '--orphan', 'blog');
+  const compose = composeWith(0).replace('shop', 'blog');
+  await blog.commit('Start the blog', { 'clusters/demo.yaml': specOf('demo'), 'compose.yaml': compose, '.env': '' });
+  await blog.deploy({ name: 'blog' });
+  await blog.commit('Deploy the blog');
+  expect((await blog.deploy({ name: 'blog' })).code).toBe(0);
+  await expect(team.ana.push()).rejects.toThrow('stacks.blog');
+  blog.git('remote', 'add', 'origin', 'file:///blog');
+  const { code, output } = await blog.deploy({ name: 'blog' });
+  await team.ana.push();
+  expect([code, namesOf(team)], output).toEqual([0, ['shop', 'blog']]);
 });
 
 it("a clone that has sent only staging's secrets must name its stack, unless it is a runner's workspace", async () => {
