@@ -36,6 +36,7 @@ export const takeSpecAdvice = (command: string | null): readonly string[] =>
   command === null
     ? []
     : [
+        'After a pull or a merge, repeat this command, because the copy below would undo those changes.',
         "If this repository does not have the controller's version, take it, commit it, and then repeat your change:",
         `  ${command}`,
       ];

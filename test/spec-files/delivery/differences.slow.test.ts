@@ -315,6 +315,37 @@ describe('the advice for a checkout that differs', () => {
     expect(await behind.differences()).toBe('');
   });
 
+  it('is no copy before a pull, which that copy would undo', async () => {
+    const { controller, shop, blog } = await threeProjects();
+    const behind = controller.clone('shop');
+    shop.commit({ engine: 2 });
+    await shop.release();
+    blog.commit({ metadata: 2 });
+    await blog.release();
+    behind.git('fetch');
+    const lines = await behind.differences();
+    await runAdvice(lines, 'git pull', async () => behind.git('pull'));
+    takeOffer({ output: lines.includes(' cp ') ? lines : await behind.differences() });
+    behind.commit();
+    await behind.release();
+    expect([controller.versions(), await behind.differences()]).toMatchObject([{ engine: 2, metadata: 2 }, '']);
+  });
+
+  it('is a new copy after a pull, if the clone has not fetched', async () => {
+    const { controller, shop, blog } = await threeProjects();
+    const behind = controller.clone('shop');
+    shop.commit({ search: 1 });
+    await shop.release('search');
+    blog.commit({ metadata: 2 });
+    await blog.release();
+    expect(await behind.differences()).toMatch(/undo a pull .* again after one\. To keep the controller's version/);
+    behind.commit({ metadata: 3 });
+    expect((await behind.release()).output).toContain('After a pull or a merge, repeat this command');
+    behind.git('pull', '--no-rebase', '--no-edit');
+    takeOffer(await behind.release());
+    expect(behind.versions()).toMatchObject({ metadata: 2, search: 1 });
+  });
+
   it('says what a push would undo on an older branch of the directory that sent it, and is a pull if that is behind', async () => {
     const { controller, shop } = await aShop();
     const laptop = controller.clone('shop');

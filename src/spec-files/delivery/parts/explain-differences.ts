@@ -28,12 +28,14 @@ export function describeDifferences(
     of(remedy).length > 0 ? [describe(of(remedy).map(nameOf).join(', '), of(remedy))] : [];
   const [status, pull] = [SKEP.status(cluster), ON_CONTROLLER_HOST.pullCommits()];
   function describeCopy(some: Differences): string {
+    // The copy is this checkout's file with the controller's parts, so it would undo whatever a pull brings.
+    if (of('pull').length > 0) return `After the pull, run ${status} again.`;
     if (!takeCommand)
       return `To get a command that copies the controller's version, run in a writable clone: ${status}`;
-    const step = some.every(({ isPushed }) => isPushed)
-      ? "To keep the controller's version, commit that copy."
-      : `To deploy yours instead, commit that copy, run ${ON_CONTROLLER_HOST.revertCommits(['HEAD'])}, and then ${status}, which says what a push will change.`;
-    return `Commit any edits first, because the copy below overwrites them. ${step} To copy the controller's version: ${takeCommand}`;
+    const revert = some.every(({ isPushed }) => isPushed)
+      ? ''
+      : ` To deploy yours instead, commit that copy, run ${ON_CONTROLLER_HOST.revertCommits(['HEAD'])}, and then ${status}, which says what a push will change.`;
+    return `Commit any edits first, because the copy below overwrites them. It would also undo a pull or a merge, so run ${status} again after one. To keep the controller's version, commit that copy.${revert} To copy the controller's version: ${takeCommand}`;
   }
   const absentFiles = partsIn(
     differences.filter(({ file, isAbsent, remedy }) => file && isAbsent && remedy !== 'pull'),
