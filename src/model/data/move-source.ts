@@ -21,25 +21,27 @@ export interface MoveSource {
   readonly restoredFrom?: number | undefined;
 }
 
-/**
- * The move that has failed to set this copy aside on its source, while its service is still on the destination. The record
- * has the last move, and a rollout also keeps its own.
- */
-export function moveThatLeftInPlace(
+/** The moves that have failed to set this copy aside on their source. The record has the last move, and a rollout also keeps its own. */
+export function failedAsidesOf(
   { source, disk, mark, unverified }: VolumeCopy,
   { backups, rollout, spec }: Pick<ClusterRecord, 'backups' | 'rollout' | 'spec'>,
-  services: readonly ServiceView[],
-): Move | undefined {
-  if (mark !== 'superseded' || unverified || usesExistingMachines(spec.spec.provider)) return undefined;
-  const moves = [backups?.move, ...(rollout?.moves ?? []).map(({ failedAside }) => failedAside)];
-  return moves.find((move) => {
-    if (move?.phase !== 'over' || move.why !== undefined || move.trouble === undefined) return false;
-    const isSwitched = services.some(
-      (view) => view.name === move.service && pinnedNodeFromConstraints(view) === move.to,
-    );
-    return isSwitched && move.from === disk?.node && move.sources.includes(source);
+): readonly Move[] {
+  if (mark !== 'superseded' || unverified || usesExistingMachines(spec.spec.provider)) return [];
+  return [backups?.move, ...(rollout?.moves ?? []).map(({ failedAside }) => failedAside)].flatMap((move) => {
+    if (move?.phase !== 'over' || move.why !== undefined || move.trouble === undefined) return [];
+    return move.from === disk?.node && move.sources.includes(source) ? move : [];
   });
 }
+
+/** The move that has failed to set this copy aside, while its service is still on the destination. */
+export const moveThatLeftInPlace = (
+  copy: VolumeCopy,
+  record: Pick<ClusterRecord, 'backups' | 'rollout' | 'spec'>,
+  services: readonly ServiceView[],
+): Move | undefined =>
+  failedAsidesOf(copy, record).find(({ service, to }) =>
+    services.some((view) => view.name === service && pinnedNodeFromConstraints(view) === to),
+  );
 
 /**
  * Whether a return to these files replaces the copy, which is on their node. It leaves out a volume that another move has

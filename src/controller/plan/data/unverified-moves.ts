@@ -1,3 +1,4 @@
+import { failedAsidesOf } from '../../../model/data/move-source.ts';
 import { isReturn } from '../../../model/data/operation.ts';
 import { isMoveMark, parseReplacedVolume, type ReplacedBy, timeOfMark } from '../../../model/data/replaced-data.ts';
 import { copiesOfSources, isCurrent, type UnverifiedMove, type VolumeCopy } from '../../../model/data/volumes.ts';
@@ -36,7 +37,8 @@ export function movesFrom(copy: VolumeCopy, situation: LiveSituation): MovesFrom
   const { earlier = [], ...latest } = recorded?.unverified ?? {};
   const follow = (move: UnverifiedMove | undefined): readonly FollowedMove[] =>
     move ? followMove(withDelivery(move, copy, situation), source, disk.node, situation) : [];
-  const completed = completedMove(copy, situation);
+  const completed =
+    completedMove(copy, situation) ?? (recorded && isCurrent(copy) ? unseenMove(recorded, situation) : undefined);
   const unverified = [completed, 'at' in latest ? latest : undefined, ...earlier].flatMap(follow);
   const [verified] = follow(recorded?.verified).filter((move) => !areFilesGone(move, disk.node, situation));
   if (!verified || (nodeNamed(verified.to, situation)?.member?.state ?? 'down') !== 'down')
@@ -64,6 +66,18 @@ function completedMove({ source, disk }: VolumeCopy, situation: LiveSituation): 
     aside: { service: move.service, mark: asideMarkOf(move) },
     ...(!hasReplicas && { needsNoProof: true }),
   };
+}
+
+/**
+ * The move that set the copy aside although skep recorded a failure, for a volume that is now in use again. Those files are
+ * labelled as disposable, and the superseded copy no longer holds their node.
+ */
+function unseenMove(recorded: VolumeCopy, situation: LiveSituation): UnverifiedMove | undefined {
+  const [move] = failedAsidesOf(recorded, situation.record);
+  if (!move) return undefined;
+  const { service, from, since, stoppedAt = since } = move;
+  const unverified = { at: since, since, tasks: '', stoppedAt, to: '', aside: { service, mark: asideMarkOf(move) } };
+  return areFilesGone(unverified, from, situation) ? undefined : unverified;
 }
 
 /** Adds what skep 0.12 did not record: the destination, and the name of the files on the source. */

@@ -258,6 +258,31 @@ describe('a destination that is destroyed after the source has failed to set its
   });
 });
 
+describe('a destination that is destroyed while the source sets its files aside unseen', () => {
+  it('leaves those files protected after a restore onto the source and skep retry --rollout', async () => {
+    const shop = await aShop(DATABASE, 1);
+    const { acts, cluster, worlds, clock } = shop.sim;
+    shop.commit('second');
+    await shop.until(() => worlds.read(cluster)?.machines.some(({ helper }) => helper?.act.kind === 'aside'));
+    const { from = '', to = '' } = worlds.read(cluster)?.record?.backups?.move ?? {};
+    await acts.refuseDataWork(cluster, from as MachineId);
+    await acts.removeMachine(cluster, to as MachineId);
+    await shop.untilPhase('over');
+    await acts.refuseDataWork(cluster, from as MachineId, false);
+    await shop.untilHeld();
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    const type = async (line: string) => expect(await cli.run(...line.split(' ').slice(1)), said(cli)).toBe(0);
+    await type(SKEP.restoreLostNode('demo', to));
+    await type(SKEP.retry('demo', 'rollout'));
+    const end = clock.now() + 20 * 60_000;
+    await shop.until(() => clock.now() >= end);
+    expect(shop.machines()).toContain(from);
+    const hold = shop.status().holds.find(({ machine }) => machine === from);
+    expect(hold?.why).toContain('either choice loses writes');
+    await runAdvice(hold?.nextSteps ?? [], SKEP.returnToSource('demo', 'shop_db', from), type);
+  });
+});
+
 describe('a destination that is destroyed before skep has observed the switch', () => {
   it.each([
     ['has set its files aside', false],
