@@ -264,8 +264,8 @@ function stateNotice(cluster: string, { service, state, because }: Backups[numbe
 }
 
 /** Once a move has stopped its service, a cancellation may leave that down: the source may have failed. */
-const waitForMoveAdvice = (cluster: string, { stoppedAt, rollout, service, from }: Move): Advice =>
-  stoppedAt === undefined
+const waitForMoveAdvice = (cluster: string, { stoppedAt, why, rollout, service, from }: Move): Advice =>
+  stoppedAt === undefined && why === undefined
     ? commandStep(
         'wait for the move, or cancel it: ',
         rollout ? SKEP.abort(cluster) : SKEP.move(cluster, service, from),

@@ -7,8 +7,8 @@ import { describeProblem } from '../../../model/problem.ts';
 import type { LiveSituation } from '../situation.ts';
 
 /**
- * Limits the waits of a rollout's move, which nobody watches, and which blocks every backup in the cluster. skep cannot
- * measure the progress of a copy, so a running container counts as progress.
+ * Limits the waits of a rollout's move, and of the cleanup after any move. Nobody watches those, and they block every backup
+ * in the cluster. skep cannot measure the progress of a copy, so a running container counts as progress.
  */
 
 /** Longer than a reboot, or a restart of an engine or of sshd. */
@@ -18,9 +18,13 @@ const MAX_PHASE_MS = 86_400_000;
 /** Longer than a usual `stop_grace_period`. */
 const MAX_RETURN_MS = 10 * 60_000;
 
+/** `skep move` exits before the cleanup, which no request can cancel. */
+const isUnattended = ({ rollout, phase }: Move): boolean =>
+  rollout !== undefined || phase === 'aside' || phase === 'tidy';
+
 /** The move with the result of this reconciliation's attempt to observe its work. The same object if nothing changes. */
 export function withObservation(move: Move, { record, data, now }: LiveSituation): Move {
-  if (!move.rollout || !record.backups?.work || !data) return move;
+  if (!isUnattended(move) || !record.backups?.work || !data) return move;
   const { unobservedSince, ...observed } = move;
   if (data.helper.ok) return unobservedSince === undefined ? move : observed;
   return unobservedSince === undefined ? { ...move, unobservedSince: now } : move;
@@ -32,9 +36,9 @@ export function withObservation(move: Move, { record, data, now }: LiveSituation
  */
 export function reasonToStopWaiting(move: Move, isAborted: boolean, situation: LiveSituation): string | null {
   const { record, data, now } = situation;
-  const { rollout, unobservedSince, since } = move;
+  const { unobservedSince, since } = move;
   const work = record.backups?.work;
-  if (!rollout) return null;
+  if (!isUnattended(move)) return null;
   if (!work) return now - since >= MAX_PHASE_MS ? `its phase ${move.phase} did not end within a day` : null;
   if (data && !data.helper.ok && unobservedSince !== undefined) {
     const cause = describeProblem(data.helper.problem);

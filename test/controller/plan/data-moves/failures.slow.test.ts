@@ -509,6 +509,34 @@ describe("a rollout's move whose work cannot be observed", () => {
   });
 });
 
+describe("the cleanup after an operator's move, on a node that refuses data work", () => {
+  it.each(['aside', 'tidy'] as const)(
+    'ends in the phase %s after ten minutes, so that backups continue',
+    async (phase) => {
+      const shop = await aRollout({ db: postgres('rows', labelled({ 'skep.backup.every': '5m' })) }, {}, 2);
+      const { acts, cluster, clock } = shop.sim;
+      const from = shop.status().backups?.[0]?.node ?? '';
+      const to = shop.first.find((id) => id.includes('web') && id !== from) ?? '';
+      const advice = () => shop.status().notices?.find(({ kind }) => kind === 'BackupOld')?.nextSteps;
+      shop.ask('move', { service: 'shop_db', to, limitMs: 5 * MINUTE });
+      await shop.untilPhase(phase === 'aside' ? 'start' : 'bring');
+      await acts.refuseDataWork(cluster, (phase === 'aside' ? from : to) as MachineId);
+      if (phase === 'tidy') {
+        await clock.step(60 * MINUTE);
+        await shop.wait(MINUTE);
+        expect(advice()).toMatchObject([{ command: SKEP.move('demo', 'shop_db', from) }]);
+        shop.ask('move', { service: 'shop_db', to: from });
+      }
+      await shop.untilPhase(phase);
+      await shop.wait(MINUTE);
+      expect.soft(advice()?.[0]?.command).toBeUndefined();
+      await shop.wait(15 * MINUTE);
+      expect(shop.move()).toMatchObject({ phase: 'over', trouble: expect.stringContaining('Permission denied') });
+      expect(Date.parse(shop.status().backups?.[0]?.snapshot?.at ?? '')).toBeGreaterThan(shop.move()?.since ?? 0);
+    },
+  );
+});
+
 describe("a rollout's move whose copy hangs", () => {
   it('is named by an overdue backup, and is canceled after a day, so that backups continue', async () => {
     const shop = await aRollout({ db: postgres('rows', labelled({ 'skep.backup.every': '1h' })) });
