@@ -127,7 +127,8 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
   const why = recorded.needsNoProof
     ? readinessProblemOf(to, destination)
     : (destinationProblemOf(to, destination, situation) ??
-      (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation, recorded.stoppedAt)));
+      (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation, recorded.stoppedAt)) ??
+      scaledDownProblemOf(copy, situation));
   const lateStart = tasks === '' && destination?.member?.state === 'ready' && lateStartOf(copy, situation);
   const shortfalls: readonly Shortfall[] = [
     ...(loss ? [{ why: loss, hasFailed: true }] : []),
@@ -153,6 +154,20 @@ function lateStartOf({ source, disk }: VolumeCopy, { record, now }: LiveSituatio
   return from === disk?.node && sources.includes(source) && now - stoppedAt > limitMs
     ? `${service} has not run on ${to} within the downtime limit of ${describeDuration(limitMs)}`
     : null;
+}
+
+/**
+ * Describes a service that the copy's move has started, and that was scaled to 0 before its backup. It may have failed on the
+ * data, so the services that share its volumes prove nothing. Otherwise null.
+ */
+function scaledDownProblemOf({ source, disk }: VolumeCopy, { record, swarm }: LiveSituation): string | null {
+  const { move, services } = record.backups ?? {};
+  if (!move || move.from !== disk?.node || !move.sources.includes(source)) return null;
+  const started = { [move.service]: move.replicas, ...move.others };
+  const stopped = swarm.services.find(
+    ({ name, replicas }) => replicas === 0 && started[name] && services?.[name]?.movedTo === move.to,
+  );
+  return stopped ? `${stopped.name} is scaled to 0, and has not been backed up from ${move.to}` : null;
 }
 
 /** Identifies the tasks that run on the node. Empty unless every service runs all its replicas there. */

@@ -156,6 +156,14 @@ describe('the source of a move', () => {
     expect(atMinute(5, withSharer(afterMove(), { restart: 'on-failure', done: 1 }))).toMatchObject(LEAVES);
   });
 
+  it('is held if the database is scaled to 0 before its backup, although another user of its volume runs', () => {
+    const world = withSharer(withDatabase(afterMove(), W2, { replicas: 0 }, { movedTo: W2 }), {}, ['first']);
+    const moved = withMove(withSwarm(world, { tasks: world.swarm.tasks.slice(1) }), { phase: 'over' });
+    const { next } = atMinute(0, moved);
+    expect(atMinute(5, next)).toMatchObject({ ...STAYS, holds: [] });
+    expect(atMinute(16, next).holds).toMatchObject([{ why: expect.stringContaining('shop_db is scaled to 0') }]);
+  });
+
   it('is not held by the new tasks of a worker that is expected to exit', () => {
     const worker = { deployment: { recycling: { waiting: 0, isExpected: true } } as StackFacts };
     const { next } = atMinute(0, withSharer(afterMove(), worker, ['first']));
