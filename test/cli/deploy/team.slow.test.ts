@@ -313,6 +313,21 @@ describe('a stack whose controller keeps its release', () => {
     expect([code, blog.read('clusters/demo.yaml')], output).toEqual([0, expect.stringContaining('blog.test')]);
   });
 
+  it("sends a second stack's other edits from a default branch with another name once origin/HEAD names it", async () => {
+    const { ana, clone, spec } = await aReleasedTeam();
+    const options = { name: 'store', secrets: ['.env'] };
+    await ana.deploy(options);
+    const text = ana.read('clusters/demo.yaml').replace('  name: demo\n', '$&  labels: {team: shop}\n');
+    await ana.commit('Add a label', { 'clusters/demo.yaml': text });
+    ana.git('push', 'origin', 'main:trunk');
+    const job = clone('ci', '--depth=1', '--branch=trunk');
+    const release = () => job.deploy({ name: 'store', env: { SKEP_PIPELINE: 'true' } });
+    expect((await release()).output).toContain('does not send the changes to metadata');
+    job.git('remote', 'set-head', 'origin', 'trunk');
+    const { code, output } = await release();
+    expect([code, spec().metadata.labels], output).toEqual([0, { team: 'shop' }]);
+  });
+
   it('names an image and a domain, although its env file has them as values', async () => {
     const cloud = (tag: number) => ({ 'compose.yaml': composeWith(0, `  app: {image: "nextcloud:${tag}"}\n`) });
     const { ana } = await aReleasedTeam({ ...cloud(30), '.env': 'DB_PASSWORD=nextcloud\nAPP_HOST=shop.test\n' });
