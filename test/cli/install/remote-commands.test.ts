@@ -271,7 +271,7 @@ describe('skep status, for a spec that differs from that of the installed contro
       git: null,
       pushed: { files, digest: layerDigest(files), commit: null, by: 'ada', at: 0 },
     };
-    const warnings = () => stderr.text().match(/^prod: .*controller's alerts.*skep push prod$/gm);
+    const warnings = () => stderr.text().match(/^prod: .*controller's alerts.*\n.*skep push prod$/gm);
     expect(await run('push', 'prod'), stderr.text()).toBe(0);
     managers.status = CURRENT;
     expect([await run('status'), warnings()]).toEqual([0, null]);
@@ -292,7 +292,7 @@ describe('skep status, for a spec that differs from that of the installed contro
     Object.assign(managers, { status: CURRENT, fileSetDownloads: 0 });
     await put(dir, 'clusters/prod.yaml', EDITED);
     await run('plan');
-    expect(stderr.text()).toMatch(/^prod: .*controller's alerts.*skep push prod$/m);
+    expect(stderr.text()).toMatch(/^prod: .*controller's alerts.*\n.*skep push prod$/m);
     expect(managers.fileSetDownloads).toBe(1);
   });
 
