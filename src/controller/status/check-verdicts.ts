@@ -4,7 +4,7 @@ import { type HttpCheck, isCheckDown } from '../../model/sites/http-check.ts';
 import { withRestoredRoutes } from '../../model/sites/restored-routes.ts';
 import { routesOf, routeUrlOf } from '../../model/sites/route.ts';
 import type { ClusterStatus, Notice } from '../../model/status/status.ts';
-import { checkIdOf, checkVerdictOf } from '../plan/stacks/health/check-verdict.ts';
+import { checkIdOf, checkVerdictOf, editedRoutesOf } from '../plan/stacks/health/check-verdict.ts';
 import { isStoppedByFiles, scaledBy } from '../plan/stacks/health/stopped-services.ts';
 import { stackOf } from './blocked-services.ts';
 import type { StatusInput } from './status-input.ts';
@@ -26,7 +26,8 @@ export function httpChecksOf(stacks: Stacks, input: StatusInput): HttpCheck[] | 
     }
     const situation = { ...stack.situation, httpChecks: observed.httpChecks, routes: observed.routes };
     const verdict = checkVerdictOf(check, { ...stack, situation }, record.deployments?.[check.stack]);
-    const { cause, nextSteps } = diagnose({ ...check, verdict }, stacks, input) ?? {};
+    const edited = editedRoutesOf(check, stack, record.deployments?.[check.stack]);
+    const { cause, nextSteps } = diagnose({ ...check, verdict }, edited, stacks, input) ?? {};
     return { ...check, ...(verdict && { verdict }), ...(cause && { cause, nextSteps }) };
   });
 }
@@ -34,7 +35,12 @@ export function httpChecksOf(stacks: Stacks, input: StatusInput): HttpCheck[] | 
 const startAgainAdvice = (names: readonly string[]): string =>
   `to serve it again, deploy ${names.join(', ')} with replicas`;
 
-function diagnose(check: HttpCheck, stacks: Stacks, { record, observed }: StatusInput): Diagnosis | undefined {
+function diagnose(
+  check: HttpCheck,
+  edited: ReturnType<typeof editedRoutesOf>,
+  stacks: Stacks,
+  { record, observed }: StatusInput,
+): Diagnosis | undefined {
   const { verdict, because } = check;
   const { deployment } = record?.deployments?.[check.stack] ?? {};
   if (verdict === 'Expected') {
@@ -53,6 +59,15 @@ function diagnose(check: HttpCheck, stacks: Stacks, { record, observed }: Status
     );
   const isSuspect = deployment?.phase === 'watch' && deployment.passingChecks?.includes(checkIdOf(check));
   if (verdict !== 'Unrelated' || check.state !== 'Failing' || !isSuspect) return undefined;
+  if (edited.length > 0)
+    return diagnosed(
+      `${because}; a route was edited after the release, so skep does not undo the release`,
+      ...edited.map(
+        ({ name, service, port }) =>
+          `if the edit is the cause, point route ${name} at port ${port} of ${service} again`,
+      ),
+      undoIf('the release is the cause'),
+    );
   return diagnosed(
     `${because}; a route that does not work yet may be the cause, so skep does not undo the release`,
     undoIf('the release is the cause'),

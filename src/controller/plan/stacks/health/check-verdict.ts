@@ -10,7 +10,7 @@ import {
   withoutCertificateFaults,
 } from '../../../../model/sites/http-check.ts';
 import { isBehindPendingRoute, routeNameOf, routeUrlOf } from '../../../../model/sites/route.ts';
-import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
 import { servicesOf } from '../../../../model/swarm/stack-services.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { currentRelease, hasRunOnce } from '../rollback/releases.ts';
@@ -68,8 +68,7 @@ export function checkVerdictOf(
   if (check.state === 'Unreachable' || isBehindPendingRoute(check, situation.routes)) return 'Unrelated';
   // Until a new route works, the proxy responds to the stack's declared checks with errors of its own.
   if (!check.route && hasUnprovenRoute(stack, deployment)) return 'Unrelated';
-  const edited = routesEditedAfter(release, stack);
-  if (route ? edited.includes(route) : edited.length > 0) return 'Unrelated';
+  if (editedRoutesOf(check, stack, record).length > 0) return 'Unrelated';
 
   const culprits = culpritsOf(check, stack, deployment);
   if (route && check.responseStatus === 503) {
@@ -81,12 +80,20 @@ export function checkVerdictOf(
   return 'Regression';
 }
 
-/** The routes that have got another service or port since the release became healthy. It records those once their checks pass. */
-const routesEditedAfter = (release: HealthyRelease | undefined, { declared }: CheckedStack) =>
-  (declared.routes ?? []).filter((route) => {
-    const recorded = release?.routes?.[routeNameOf(route)];
-    return recorded && (recorded.port !== route.port || recorded.service !== `${declared.name}_${route.service}`);
+/**
+ * The routes that the check may pass through, and that have got another service or port since the release became healthy.
+ * Each comes with its former service and port. The release records the new ones once the route's check passes.
+ */
+export function editedRoutesOf(check: HttpCheck, stack: StackServices, record: StackRecord | undefined) {
+  const { name: stackName, routes = [] } = stack.declared;
+  const recorded = record && currentRelease(stack, record)?.routes;
+  return routes.flatMap((route) => {
+    const name = routeNameOf(route);
+    const former = recorded?.[name];
+    if (!former || (check.route && routeUrlOf(route) !== check.url)) return [];
+    return former.port === route.port && former.service === `${stackName}_${route.service}` ? [] : { name, ...former };
   });
+}
 
 function hasUnprovenRoute({ declared, situation }: CheckedStack, { passingChecks = [] }: DeploymentRecord): boolean {
   const passed = withoutCertificateFaults(situation.httpChecks).flatMap((one) => (one.passedAt ? checkIdOf(one) : []));

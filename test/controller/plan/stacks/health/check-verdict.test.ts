@@ -56,17 +56,31 @@ describe('a route that has never passed', () => {
 });
 
 describe('a route that gets a wrong port while a release is watched', () => {
-  it('does not fail that release', async () => {
-    const entry = { format: 'Compose', edition: 2, onFailure: 'Rollback', timeout: '2m', watch: '10m' };
+  it.each([
+    ['its own check', {}],
+    ['a declared check', { httpChecks: DECLARED.httpChecks }],
+  ])('does not fail that release with %s, which names the port that worked', async (_, checks) => {
+    const entry = { format: 'Compose', edition: 2, onFailure: 'Rollback', timeout: '2m', watch: '10m', ...checks };
     const shop = await aRoutedShop(APP, entry);
+    const routeTo = (port: number) => {
+      const stack = { name: 'shop', compose: ['shop.yaml'], ...entry, routes: [{ ...SHOP, port }] };
+      shop.sim.declare({ workers: { web: 2 }, spec: { stacks: [stack] } });
+    };
     await shop.deploy({ ...APP, web: service('web:2') });
-    const edited = { name: 'shop', compose: ['shop.yaml'], ...entry, routes: [{ ...SHOP, port: 8081 }] };
-    shop.sim.declare({ workers: { web: 2 }, spec: { stacks: [edited] } });
+    routeTo(8081);
     shop.site.status = 502;
     await shop.reconcileFor(90_000);
     expect(await shop.running()).toEqual(['web:2×1', 'worker:1×1']);
-    expect(shop.status().httpChecks).toMatchObject([{ state: 'Failing', verdict: 'Unrelated' }]);
-    expect(reasonsOf(shop)).toContain('SiteDown');
+    const down = problemsOf(shop.status()).filter(({ reason }) => reason === 'SiteDown');
+    expect(down.map(({ nextSteps }) => nextSteps?.[0]?.text)).toEqual(
+      shop.status().httpChecks?.map(() => expect.stringContaining(`at port ${SHOP.port} of shop_web`)),
+    );
+    expect(down).toHaveLength('httpChecks' in checks ? 2 : 1);
+
+    routeTo(SHOP.port);
+    shop.site.status = 200;
+    await shop.reconcileFor(90_000);
+    expect([await shop.running(), reasonsOf(shop)]).toEqual([['web:2×1', 'worker:1×1'], []]);
   });
 });
 
