@@ -259,6 +259,22 @@ describe('two controllers that follow their own directories', () => {
     await start('eu', 'standby', 'a.json', 'index.json');
     expect(published()).toEqual(['a.json', 'b.json']);
   });
+
+  it("do not replace the other's status with that of a cluster whose spec has moved there", async () => {
+    const { dir, origin, env } = await setUp();
+    await origin.commit({ 'eu/a.yaml': specOf('a'), 'us/moved.yaml': specOf('moved') });
+    origin.git('branch', 'skep-status');
+    const statusOf = (phase: string) => JSON.stringify({ status: { phase } });
+    async function start(region: string, phase: string) {
+      await put(dir, `${region}/status/moved.json`, statusOf(phase));
+      return follow(await openCheckout(join(dir, region), origin.url, env, `clusters/${region}`));
+    }
+    const published = () => origin.git('show', 'skep-status:moved.json');
+    const eu = await start('eu', 'Deleted');
+    expect(published()).toBe(statusOf('Deleted'));
+    await start('us', 'Ready');
+    expect([await eu.poll(), published()]).toEqual(['', statusOf('Ready')]);
+  });
 });
 
 describe('a checkout that follows git', () => {

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, realpath, rm } from 'node:fs/promises';
 import { basename, join, relative } from 'node:path';
+import { z } from 'zod';
 import { isIgnored } from '../../../base/ask-git.ts';
 import type { Caller } from '../../../base/caller.ts';
 import { runGit } from '../../../base/git.ts';
@@ -55,6 +56,16 @@ export interface GitClone {
   publishStatus(files: readonly string[], id: string): Promise<void>;
 }
 
+const deletedStatusSchema = z.object({ status: z.object({ phase: z.literal('Deleted') }) });
+
+/** The names of those status files whose cluster is deleted. */
+async function deletedAmong(files: readonly string[]): Promise<readonly string[]> {
+  const names: string[] = [];
+  for (const file of files)
+    if (parseJson(deletedStatusSchema, await readFile(file, 'utf8').catch(() => ''))) names.push(basename(file));
+  return names;
+}
+
 export function createGitClone(options: GitCloneOptions): GitClone {
   const { directory, source, remedies, env, signal } = options;
   const tree = join(directory, 'tree');
@@ -98,6 +109,7 @@ export function createGitClone(options: GitCloneOptions): GitClone {
     const blob = published.get(PUBLISHERS_FILE);
     const next = nextStatusTree({
       own,
+      deleted: await deletedAmong(existing),
       publisher: { id, specs: source.path },
       published,
       publishers: (blob && parseJson(publishersSchema, await git(['cat-file', 'blob', blob]))) || {},

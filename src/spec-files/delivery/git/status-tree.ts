@@ -7,6 +7,8 @@ type Files = ReadonlyMap<string, string>;
 
 interface StatusTreeInputs {
   readonly own: Files;
+  /** The names of those whose cluster is deleted. */
+  readonly deleted: readonly string[];
   readonly publisher: Publishers[string];
   /** The files on the status branch, and their entries. */
   readonly published: Files;
@@ -18,7 +20,18 @@ interface StatusTreeInputs {
 const INDEX = 'index.json';
 
 /** The next content of the status branch. A controller replaces its own files, and removes only those. Pure. */
-export function nextStatusTree({ own, publisher, published, publishers, sourceFiles }: StatusTreeInputs) {
+export function nextStatusTree({
+  deleted,
+  publisher,
+  published,
+  publishers,
+  sourceFiles,
+  ...inputs
+}: StatusTreeInputs) {
+  // The status of a deleted cluster stays for a day, although its spec may have moved to another controller's directory.
+  const hasMoved = (name: string): boolean =>
+    deleted.includes(name) && published.has(name) && (publishers[name] ?? publisher).id !== publisher.id;
+  const own = new Map([...inputs.own].filter(([name]) => !hasMoved(name)));
   const others = [...published].filter(([name]) => {
     if (!/^[^_].*\.json$/.test(name) || name === INDEX || own.has(name)) return false;
     const entry = publishers[name];
