@@ -184,7 +184,7 @@ export async function draftDeployment(
   const released = spec && inputs && (await draftRelease(base, used(), spec, inputs, caller));
   const draft = { ...base, defaultEnvWarning, release: null, ...released };
   const fields = entryOf(draft);
-  operator.exempt((fields.routes ?? []).map(({ host }) => host));
+  operator.exempt([...(fields.routes ?? []).map(({ host }) => host), ...parts.data.paths]);
   return { ...draft, entry: fields };
 }
 

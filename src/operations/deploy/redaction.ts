@@ -66,9 +66,14 @@ export function createRedactor() {
   };
 }
 
-/** The names of a stack's services, volumes and images, which its status shows. */
-export const publicNamesOf = (stack: string, { services, inactiveServices, volumes }: Project): readonly string[] => [
-  ...[...services.keys(), ...inactiveServices.keys(), ...volumes.keys()].map((key) => `${stack}_${key}`),
+/** The names of a stack's services, volumes, networks and images, which its status shows. */
+export const publicNamesOf = (
+  stack: string,
+  { services, inactiveServices, volumes, networks }: Project,
+): readonly string[] => [
+  ...[...services.keys(), ...inactiveServices.keys(), ...volumes.keys(), ...networks.keys()].map(
+    (key) => `${stack}_${key}`,
+  ),
   ...[...services.values()].flatMap(({ value: { image } }) => (image ? splitImage(image).name : [])),
 ];
 

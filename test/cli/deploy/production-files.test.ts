@@ -212,6 +212,14 @@ describe('a first skep deploy', () => {
     expect((await ana.deploy()).output).toContain(`Stack shop has 2 services: web, ${name}.`);
   });
 
+  it.each([
+    ['network', '    networks: [warehouse]\nnetworks: {warehouse: {external: true}}\n', '--attachable warehouse'],
+    ['data directory', '    volumes: [./warehouse:/data]\n', 'The volume warehouse '],
+  ])('shows a %s whose name is also a password', async (_, more, text) => {
+    const { ana } = await aTeam({ 'compose.yaml': composeWith(0, more), '.env': 'DB_PASSWORD=warehouse\n' });
+    expect((await ana.deploy()).output).toContain(text);
+  });
+
   it('needs no --empty for a data directory that has only placeholders', async () => {
     const { harness, spec } = await aShop({
       'compose.yaml': 'services: {db: {image: "postgres:17", volumes: ["./pg:/var/lib/postgresql/data"]}}',
