@@ -335,6 +335,15 @@ describe("main's job after an abandoned branch", () => {
     ]);
   });
 
+  it('says that the controller lacks a setting that the branch has removed', async () => {
+    const { ana, runner } = await aReleasedTeam({ [SPEC]: `${specOf('demo')}  alerts: {delay: 7m}\n` });
+    ana.git('checkout', '-b', 'trial');
+    await ana.commit('Drop the delay', { [SPEC]: ana.read(SPEC).replace('  alerts: {delay: 7m}\n', '') });
+    await ana.push();
+    const { output } = await runner().deploy({ env: { SKEP_PIPELINE: 'true', GITHUB_ACTIONS: 'true' } });
+    expect(output).toMatch(/^::warning .*The controller stays without alerts \(removed by ana/m);
+  });
+
   it('annotates a stack that only the branch has, and one that was removed without a commit', async () => {
     const team = await aReleasedTeam();
     const { ana } = team;

@@ -52,6 +52,12 @@ export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files 
   const cluster = local.document.name ?? '';
   const outdated = outdatedPartsOf(merge);
   const reason = outdated.some(({ part }) => partsOf(local).has(part)) ? 'has an earlier version' : 'predates that';
+  const removed = outdated.filter(({ origin }) => origin.version === ABSENT);
+  const present = outdated.filter((one) => !removed.includes(one));
+  const kept = [
+    ...(present.length > 0 ? [`keeps its ${withSenders(present)}`] : []),
+    ...(removed.length > 0 ? [`stays without ${withSenders(removed)}`] : []),
+  ];
   const ownEntry = outdated.find(({ part }) => stackOf(part) === stack);
   const isReplaceable = ownEntry !== undefined && ownEntry.origin.commit !== null;
   const trimmed = decisions.filter(({ verdict }) => verdict === 'trimmed');
@@ -75,7 +81,7 @@ export function describeKeptParts(merge: SpecMerge, { takeCommand, stack, files 
   const isSendable = undone.every(({ verdict }) => verdict !== 'conflict');
   return [
     outdated.length > 0 &&
-      `The controller keeps its ${withSenders(outdated)}, because ${shown} ${reason}. ${takeCommand ? `Pull, or run: ${takeCommand}` : seeStatus}`,
+      `The controller ${kept.join(', and ')}, because ${shown} ${reason}. ${takeCommand ? `Pull, or run: ${takeCommand}` : seeStatus}`,
     isReplaceable &&
       `If the controller's entry of ${stack} is unwanted, as from an abandoned branch, replace it with yours: ${SKEP.replaceRelease(cluster, stack ?? '')}`,
     // Without a copy to offer, the first line names the status.
