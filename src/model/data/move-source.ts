@@ -21,27 +21,31 @@ export interface MoveSource {
   readonly restoredFrom?: number | undefined;
 }
 
-/** The moves that have failed to set this copy aside on their source. The record has the last move, and a rollout also keeps its own. */
-export function failedAsidesOf(
-  { source, disk, mark, unverified }: VolumeCopy,
-  { backups, rollout, spec }: Pick<ClusterRecord, 'backups' | 'rollout' | 'spec'>,
-): readonly Move[] {
-  if (mark !== 'superseded' || unverified || usesExistingMachines(spec.spec.provider)) return [];
-  return [backups?.move, ...(rollout?.moves ?? []).map(({ failedAside }) => failedAside)].flatMap((move) => {
-    if (move?.phase !== 'over' || move.why !== undefined || move.trouble === undefined) return [];
-    return move.from === disk?.node && move.sources.includes(source) ? move : [];
-  });
+/** The move that has failed to set this copy aside on its source. */
+export function failedAsideOf(
+  { source, disk, mark, unverified, failedAside }: VolumeCopy,
+  { backups, spec }: Pick<ClusterRecord, 'backups' | 'spec'>,
+): Move | undefined {
+  if (mark !== 'superseded' || unverified || usesExistingMachines(spec.spec.provider)) return undefined;
+  const last = backups?.move;
+  // Even a canceled move to this node takes the files out of their volume.
+  const isLastOnDisk = last?.sources.includes(source) && [last.from, last.to].includes(disk?.node ?? '');
+  const move = isLastOnDisk ? last : failedAside;
+  const hasFailed = move?.phase === 'over' && move.why === undefined && move.trouble !== undefined;
+  return hasFailed && move.from === disk?.node ? move : undefined;
 }
 
 /** The move that has failed to set this copy aside, while its service is still on the destination. */
-export const moveThatLeftInPlace = (
+export function moveThatLeftInPlace(
   copy: VolumeCopy,
-  record: Pick<ClusterRecord, 'backups' | 'rollout' | 'spec'>,
+  record: Pick<ClusterRecord, 'backups' | 'spec'>,
   services: readonly ServiceView[],
-): Move | undefined =>
-  failedAsidesOf(copy, record).find(({ service, to }) =>
-    services.some((view) => view.name === service && pinnedNodeFromConstraints(view) === to),
-  );
+): Move | undefined {
+  const move = failedAsideOf(copy, record);
+  return move && services.some((view) => view.name === move.service && pinnedNodeFromConstraints(view) === move.to)
+    ? move
+    : undefined;
+}
 
 /**
  * Whether a return to these files replaces the copy, which is on their node. It leaves out a volume that another move has
@@ -74,7 +78,7 @@ function returningServicesOf(
 /** Null unless the copy is on the source of an unverified move, or of one that has yet to set its files aside. */
 export function moveSourceOf(
   copy: VolumeCopy,
-  record: Pick<ClusterRecord, 'backups' | 'data' | 'rollout' | 'spec'>,
+  record: Pick<ClusterRecord, 'backups' | 'data' | 'spec'>,
   services: readonly ServiceView[],
 ): MoveSource | null {
   const { source, disk, unverified } = copy;

@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { z } from 'zod';
 import { flag, optional, type Stored } from '../stored.ts';
 import { DATABASE_PRODUCTS } from './database-image.ts';
+import { moveSchema } from './move.ts';
 import { BACKUP_METHODS } from './snapshot.ts';
 
 /**
@@ -47,6 +48,8 @@ const unverifiedSchema = z.object({
   to: optional(z.string()),
   /** Names the volumes in which the source has set its files aside. Omitted by skep 0.12. */
   aside: optional(z.object({ service: z.string(), mark: z.string() })),
+  /** The services that the move started on the destination. */
+  started: optional(z.array(z.string())),
   /** The services have proved to work before, or none of them ran. The destination then only has to be up, with the data. */
   needsNoProof: flag,
 });
@@ -83,6 +86,8 @@ const copySchema = z.object({
   unverified: optional(unverifiedSchema.extend({ earlier: optional(z.array(unverifiedSchema)) })),
   /** A verified move whose data was not backed up from the destination. It is unverified again while that node has failed. */
   verified: optional(unverifiedSchema),
+  /** The move that superseded it, and failed to set it aside or could not observe that. The next move replaces `backups.move`. */
+  failedAside: optional(moveSchema),
   /** The keys of the confirmed findings about this copy, until the change has happened or is reverted. */
   allowed: optional(z.array(z.string())),
   /** An operator has agreed that its users continue without it. */

@@ -1,4 +1,5 @@
-import { failedAsidesOf } from '../../../model/data/move-source.ts';
+import type { Move } from '../../../model/data/move.ts';
+import { failedAsideOf } from '../../../model/data/move-source.ts';
 import { isReturn } from '../../../model/data/operation.ts';
 import { isMoveMark, parseReplacedVolume, type ReplacedBy, timeOfMark } from '../../../model/data/replaced-data.ts';
 import { copiesOfSources, isCurrent, type UnverifiedMove, type VolumeCopy } from '../../../model/data/volumes.ts';
@@ -27,6 +28,8 @@ export interface MovesFrom {
   readonly unverified: readonly FollowedMove[];
   /** See `verified` of a copy. */
   readonly verified?: FollowedMove | undefined;
+  /** See `failedAside` of a copy. */
+  readonly failedAside?: Move | undefined;
 }
 
 /** The moves that took the copy's volume from its node, brought up to date. */
@@ -37,12 +40,13 @@ export function movesFrom(copy: VolumeCopy, situation: LiveSituation): MovesFrom
   const { earlier = [], ...latest } = recorded?.unverified ?? {};
   const follow = (move: UnverifiedMove | undefined): readonly FollowedMove[] =>
     move ? followMove(withDelivery(move, copy, situation), source, disk.node, situation) : [];
-  const completed =
-    completedMove(copy, situation) ?? (recorded && isCurrent(copy) ? unseenMove(recorded, situation) : undefined);
+  const failed = recorded && failedAsideOf(recorded, situation.record);
+  const completed = completedMove(copy, situation) ?? (failed && unseenMove(failed, copy, situation));
+  const failedAside = !completed && copy.mark === 'superseded' ? failed : undefined;
   const unverified = [completed, 'at' in latest ? latest : undefined, ...earlier].flatMap(follow);
   const [verified] = follow(recorded?.verified).filter((move) => !areFilesGone(move, disk.node, situation));
   if (!verified || (nodeNamed(verified.to, situation)?.member?.state ?? 'down') !== 'down')
-    return { unverified, verified };
+    return { unverified, verified, failedAside };
   // The source may have the only copy again.
   const reopened = { ...verified, at: situation.now, needsNoProof: true as const };
   const stopOf = ({ stoppedAt = 0 }: FollowedMove): number => stoppedAt;
@@ -69,13 +73,12 @@ function completedMove({ source, disk }: VolumeCopy, situation: LiveSituation): 
 }
 
 /**
- * The move that set the copy aside although skep recorded a failure, for a volume that is now in use again. Those files are
- * labelled as disposable, and the superseded copy no longer holds their node.
+ * The move that set the copy aside although skep recorded a failure, once its services have continued on other
+ * data. Those files are labelled as disposable, so at most an empty volume would hold their node.
  */
-function unseenMove(recorded: VolumeCopy, situation: LiveSituation): UnverifiedMove | undefined {
-  const [move] = failedAsidesOf(recorded, situation.record);
-  if (!move) return undefined;
+function unseenMove(move: Move, copy: VolumeCopy, situation: LiveSituation): UnverifiedMove | undefined {
   const { service, from, since, stoppedAt = since } = move;
+  if (!isCurrent(copy) && !wasRestoredAfter(stoppedAt, copy.source, situation)) return undefined;
   const unverified = { at: since, since, tasks: '', stoppedAt, to: '', aside: { service, mark: asideMarkOf(move) } };
   return areFilesGone(unverified, from, situation) ? undefined : unverified;
 }

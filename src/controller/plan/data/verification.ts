@@ -58,10 +58,10 @@ export interface Verification {
 
 /**
  * The copy with its unverified moves brought up to date. A move leaves them once it is verified, or has failed and the
- * source no longer has its files. This is the only writer of `unverified` and `verified`.
+ * source no longer has its files. This is the only writer of `unverified`, `verified` and `failedAside`.
  */
 export function withVerification(copy: VolumeCopy, situation: LiveSituation): VolumeCopy {
-  const { unverified: _, verified: __, ...facts } = copy;
+  const { unverified: _, verified: __, failedAside: ___, ...facts } = copy;
   const moves = movesFrom(copy, situation);
   const [latest, ...others] = moves.unverified;
   const verification = latest && verificationOf(copy, latest, situation);
@@ -81,6 +81,7 @@ export function withVerification(copy: VolumeCopy, situation: LiveSituation): Vo
     ...facts,
     ...(unverified && { unverified: { ...unverified, ...(earlier.length > 0 && { earlier }) } }),
     ...(verified && { verified }),
+    ...(moves.failedAside && { failedAside: moves.failedAside }),
   };
 }
 
