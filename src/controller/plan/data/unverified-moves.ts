@@ -61,14 +61,13 @@ function completedMove({ source, disk }: VolumeCopy, situation: LiveSituation): 
   const { record, desired, now } = situation;
   const move = record.backups?.move;
   if (!move?.sources.includes(source) || move.emptied !== move.from || move.from !== disk?.node) return undefined;
-  const hasReplicas = [move.replicas, ...Object.values(move.others ?? {})].some((count) => count > 0);
   if (usesExistingMachines(desired.spec.spec.provider)) return undefined;
   const { stoppedAt } = move;
   return {
     ...{ at: now, since: now, tasks: '', ...(stoppedAt !== undefined && { stoppedAt }) },
     to: wasRestoredAfter(stoppedAt ?? now, source, situation) ? '' : move.to,
     aside: { service: move.service, mark: asideMarkOf(move) },
-    ...(!hasReplicas && { needsNoProof: true }),
+    ...(startedBy(move).length === 0 && { needsNoProof: true }),
   };
 }
 
@@ -83,7 +82,7 @@ function unseenMove(move: Move, copy: VolumeCopy, situation: LiveSituation): Unv
   return areFilesGone(unverified, from, situation) ? undefined : unverified;
 }
 
-/** Adds what skep 0.12 did not record: the destination, and the name of the files on the source. */
+/** Adds what skep 0.12 did not record: the destination, the name of the files on the source, and the started services. */
 function withDelivery(recorded: UnverifiedMove, copy: VolumeCopy, situation: LiveSituation): FollowedMove {
   const { source, disk, users } = copy;
   const { backups, rollout } = situation.record;
@@ -105,8 +104,12 @@ function withDelivery(recorded: UnverifiedMove, copy: VolumeCopy, situation: Liv
     (wasRestoredAfter(recorded.at, source, situation)
       ? ''
       : (move?.to ?? attempt?.to ?? dataNodesOf(source, situation)[0] ?? ''));
-  return { ...recorded, to, ...(aside && { aside }) };
+  const started = recorded.started ?? (move && startedBy(move));
+  return { ...recorded, to, ...(aside && { aside }), ...(started && { started }) };
 }
+
+const startedBy = ({ service, replicas, others }: Move): readonly string[] =>
+  Object.entries({ [service]: replicas, ...others }).flatMap(([name, count]) => (count > 0 ? name : []));
 
 /** Whether a restore has replaced the data of a service of the volume. A major upgrade only converts that data. */
 const wasRestoredAfter = (time: number, source: string, { record, swarm }: LiveSituation): boolean =>

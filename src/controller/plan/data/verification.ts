@@ -129,7 +129,7 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
     ? readinessProblemOf(to, destination)
     : (destinationProblemOf(to, destination, situation) ??
       (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation, recorded.stoppedAt)) ??
-      scaledDownProblemOf(copy, situation));
+      scaledDownProblemOf(recorded, situation));
   const lateStart = tasks === '' && destination?.member?.state === 'ready' && lateStartOf(copy, situation);
   const shortfalls: readonly Shortfall[] = [
     ...(loss ? [{ why: loss, hasFailed: true }] : []),
@@ -158,17 +158,12 @@ function lateStartOf({ source, disk }: VolumeCopy, { record, now }: LiveSituatio
 }
 
 /**
- * Describes a service that the copy's move has started, and that was scaled to 0 before its backup. It may have failed on the
- * data, so the services that share its volumes prove nothing. Otherwise null.
+ * Describes a service that the move has started, and that was then scaled to 0. It may have failed on the data, so the
+ * services that share its volumes prove nothing. Otherwise null.
  */
-function scaledDownProblemOf({ source, disk }: VolumeCopy, { record, swarm }: LiveSituation): string | null {
-  const { move, services } = record.backups ?? {};
-  if (!move || move.from !== disk?.node || !move.sources.includes(source)) return null;
-  const started = { [move.service]: move.replicas, ...move.others };
-  const stopped = swarm.services.find(
-    ({ name, replicas }) => replicas === 0 && started[name] && services?.[name]?.movedTo === move.to,
-  );
-  return stopped ? `${stopped.name} is scaled to 0, and has not been backed up from ${move.to}` : null;
+function scaledDownProblemOf({ started = [] }: FollowedMove, { swarm }: LiveSituation): string | null {
+  const stopped = swarm.services.find(({ name, replicas }) => replicas === 0 && started.includes(name));
+  return stopped ? `${stopped.name} is scaled to 0` : null;
 }
 
 /** Identifies the tasks that run on the node. Empty unless every service runs all its replicas there. */
