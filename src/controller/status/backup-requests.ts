@@ -1,3 +1,4 @@
+import { SKEP } from '../../model/commands.ts';
 import type { RequestRef } from '../../model/data/operation.ts';
 import { pendingRequests } from '../../model/data/requests.ts';
 import { isoTime } from '../../model/iso-time.ts';
@@ -42,7 +43,11 @@ const entry = ({ id, kind, at }: RequestRef, service: string, state: Request['st
 function queuedReason({ kind }: RequestRef, { record, plan }: StatusInput): string {
   const { operation, move } = record?.backups ?? {};
   if (operation) return `another operation is in progress: ${describePhase(operation)}`;
-  if (move && isMoveInProgress(move)) return `waiting for the move of ${move.service}`;
+  if (record && move && isMoveInProgress(move)) {
+    const isStuck = move.trouble !== undefined && (move.phase === 'copy' || move.phase === 'bring');
+    const cancellation = `, which is retrying after an error. To cancel it, run: ${SKEP.move(record.cluster, move.service, move.from)}`;
+    return `waiting for the move of ${move.service}${isStuck ? cancellation : ''}`;
+  }
   const prerequisite = record && kind === 'Undo' && returnPrerequisite(record);
   if (prerequisite) return prerequisite.text;
   const [hold] = plan.backups ? [] : plan.holds;

@@ -261,7 +261,7 @@ export function releaseSteps(
     if (!isAwaitingRestore(service)) return false;
     // `planMissingData` releases such a service.
     if (isDiskMissing(service, situation.copies) || lacksMovedData(service, situation)) return true;
-    if (backupMethodOf(service) === null) return false;
+    if (backupMethodOf(service) === null) return mayBeHalfReturned(service, situation);
     const entry = entries[service.name];
     if (entry?.halfSwappedOn !== undefined) return true;
     if (situation.desired.spec.spec.backups?.restoreBeforeStart === false) return false;
@@ -274,6 +274,13 @@ export function releaseSteps(
     )
     .map((service) => releaseStep(service, situation));
 }
+
+/** Whether a failed return may have left mixed data. A volume without backups has no entry for `halfSwappedOn`. */
+const mayBeHalfReturned = ({ localData }: ServiceView, { swarm, copies }: LiveSituation): boolean =>
+  copiesOfSources(copies, localData).some(
+    ({ source, mark, unverified }) =>
+      mark === undefined && unverified !== undefined && !swarm.services.some((user) => backsUp(userOf(user), source)),
+  );
 
 /** Whether the service would join its sharers on a volume that a move has emptied, and that a return or a restore can fill. */
 function lacksMovedData(service: ServiceView, { swarm, copies }: LiveSituation): boolean {

@@ -67,7 +67,7 @@ export function advanceRestore(operation: RestoreOperation, input: PhaseInput): 
  * The `stage` phase: waits until the backup is restored next to the live data, and retries if that was interrupted.
  * Then it determines the services to stop. Any other error, or a change to the service's volumes, fails the restore. An
  * undo has nothing to stage, and continues at once. A return first waits for a response from its node, because a swap
- * that skep cannot observe keeps the services stopped without a limit.
+ * that skep cannot observe keeps the services stopped.
  */
 function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   const { situation, declared } = input;
@@ -172,7 +172,8 @@ const stopSteps = (operation: RestoreOperation, swarm: SwarmView): readonly Step
  * services stay stopped.
  */
 function swap(operation: RestoreOperation, input: PhaseInput): Transition {
-  const { situation, entry, result } = input;
+  const { situation, entry } = input;
+  const result = input.result ?? unobservedReturnOf(operation, input);
   const { retryAt, ...withoutRetry } = operation;
   // Someone may have started a service by hand.
   const steps = stopSteps(operation, situation.swarm);
@@ -210,6 +211,14 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
   const isHalfSwapped = data === 'unknown' && Object.keys(operation.stopped).length > 0;
   const failed = fail({ ...operation, data }, result.problem, input);
   return isHalfSwapped ? { ...failed, entry: { ...entry, halfSwappedOn: operation.node } } : failed;
+}
+
+/** The failure of a return's swap that skep cannot observe at the downtime limit, unless it works on the current data. */
+function unobservedReturnOf(operation: RestoreOperation, { situation }: PhaseInput): DataResult | null {
+  const helper = situation.data?.helper;
+  return helper?.ok === false && isReturnFromElsewhere(operation) && situation.now - operation.since > MAX_DOWNTIME_MS
+    ? { problem: describeProblem(helper.problem), isCut: true }
+    : null;
 }
 
 /** Whether the operation is a return whose services have their current data on other nodes, out of the swap's reach. */
