@@ -77,7 +77,9 @@ function completedMove({ source, disk }: VolumeCopy, situation: LiveSituation): 
  */
 function unseenMove(move: Move, copy: VolumeCopy, situation: LiveSituation): UnverifiedMove | undefined {
   const { service, from, since, stoppedAt = since } = move;
-  if (!isCurrent(copy) && !wasRestoredAfter(stoppedAt, copy.source, situation)) return undefined;
+  const isListed = filesOn(from, situation).some(({ mark }) => mark === asideMarkOf(move));
+  // A superseded copy holds its node meanwhile, so it can wait for the listing.
+  if (!isCurrent(copy) && !(isListed && wasRestoredAfter(stoppedAt, copy.source, situation))) return undefined;
   const unverified = { at: since, since, tasks: '', stoppedAt, to: '', aside: { service, mark: asideMarkOf(move) } };
   return areFilesGone(unverified, from, situation) ? undefined : unverified;
 }
