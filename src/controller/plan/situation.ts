@@ -120,6 +120,7 @@ export function situationOf(
     withMoveSources(observedInfrastructure, listedSwarm, copies),
     listedSwarm,
     copies,
+    record.backups?.move,
   );
   const infrastructure = withoutRestoredData(afterMoves, listedSwarm, copies);
   const nodes = nodesOf(infrastructure, listedSwarm, desired.pools);

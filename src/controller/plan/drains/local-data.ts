@@ -11,6 +11,7 @@ import { AWAITING_RESTORE, pinnedNodeFromConstraints } from '../../../model/poli
 import type { Step } from '../../../model/step.ts';
 import { isDiscarded, type LocalDataItem } from '../../../model/swarm/local-data-item.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { isStoppedByMove } from '../moves/move.ts';
 import { isJoining, type Node } from '../nodes.ts';
 import type { Situation } from '../situation.ts';
 import { tasksOn } from './placement.ts';
@@ -95,8 +96,12 @@ export function localDataAdvice(
   );
 }
 
-/** Whether a node has the files of an unverified move, which the label on a service or the setting on a pool would discard too. */
+/**
+ * Whether a second node has the files of an unverified move, or is receiving a final copy. The label on a service or the
+ * setting on a pool would discard those too.
+ */
 export const hasMoveSource = ({ copies, record, swarm }: Situation): boolean =>
+  (record.backups?.move !== undefined && isStoppedByMove(record.backups.move)) ||
   copies.some((copy) => moveSourceOf(copy, record, swarm?.services ?? []));
 
 /**

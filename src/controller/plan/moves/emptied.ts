@@ -1,3 +1,4 @@
+import type { Move } from '../../../model/data/move.ts';
 import { isMoveMark, parseReplacedVolume } from '../../../model/data/replaced-data.ts';
 import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
@@ -11,13 +12,19 @@ import { nodesOf } from '../nodes.ts';
  * Returns the infrastructure with each volume that a move has emptied listed as disposable (`free`), so that it does
  * not block the removal of its node. That applies only once the move is verified, while the current copy is on a machine
  * that is up, and while services mount the volume, all of which are pinned to other nodes.
+ * @param move the last move. While it is in progress, it may be filling such a volume again
  */
 export function withoutEmptiedVolumes(
   infrastructure: InfrastructureView,
   swarm: SwarmView | null,
   copies: readonly VolumeCopy[],
+  move?: Move,
 ): InfrastructureView {
-  const verified = copies.filter(({ mark, unverified }) => mark === 'emptied' && !unverified);
+  const filling = move?.phase === 'over' ? undefined : move;
+  const isFilling = ({ source, disk }: VolumeCopy) => filling?.to === disk?.node && filling?.sources.includes(source);
+  const verified = copies
+    .filter(({ mark, unverified }) => mark === 'emptied' && !unverified)
+    .filter((copy) => !isFilling(copy));
   if (swarm === null || verified.length === 0) return infrastructure;
   const liveNodes = nodesOf(infrastructure, swarm).flatMap(({ machine, member }) =>
     member && member.state !== 'down' && machine.state !== 'stopped' && !machine.isDead ? member.hostname : [],

@@ -75,6 +75,7 @@ describe('a source that fails after the final copy', () => {
     await shop.wait(7 * MINUTE);
     expect(shop.status().holds.map(({ reason }) => reason)).toContain('DataMissing');
     expect(JSON.stringify(problemsOf(shop.status()))).not.toContain('skep restore');
+    expect(JSON.stringify(shop.status().holds)).not.toMatch(/discard shop_db|localData: Discard/);
     repair();
     await shop.untilPhase('over');
     expect([shop.move()?.why, shop.pin(), shop.tasksOf('shop_db').length]).toEqual([undefined, destination, 1]);

@@ -3,7 +3,7 @@ import { ok } from '../../../../src/base/result.ts';
 import { REMEDIATION_COMMANDS, SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { formatUtcTime } from '../../../../src/model/iso-time.ts';
-import { withPinnedNode } from '../../../../src/model/policy/pinned-node.ts';
+import { isAwaitingRestore, withPinnedNode } from '../../../../src/model/policy/pinned-node.ts';
 import { problemsOf } from '../../../../src/model/problems/collect.ts';
 import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
 import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
@@ -280,6 +280,82 @@ describe('a destination that is destroyed while the source sets its files aside 
     const hold = shop.status().holds.find(({ machine }) => machine === from);
     expect(hold?.why).toContain('either choice loses writes');
     await runAdvice(hold?.nextSteps ?? [], SKEP.returnToSource('demo', 'shop_db', from), type);
+  });
+});
+
+describe('a destination that is destroyed after an unseen end of the phase aside', () => {
+  /** An operator has moved `shop_db`. The cluster has a spare worker. */
+  async function afterLoss() {
+    const shop = await aShop({ ...DATABASE, ...SAVED_FILES }, 4);
+    const { acts, cluster, worlds } = shop.sim;
+    const nodeOf = (name: string) => shop.status().backups?.find(({ service }) => service === name)?.node;
+    const from = nodeOf('shop_db') as MachineId;
+    const [to = '', spare = ''] = shop.first.filter(
+      (id) => id.includes('web') && id !== from && id !== nodeOf('shop_files'),
+    );
+    shop.ask('move', { service: 'shop_db', to, limitMs: 300_000 });
+    await shop.until(() => worlds.read(cluster)?.machines.some(({ helper }) => helper?.act.kind === 'aside'));
+    await acts.refuseDataWork(cluster, from);
+    await acts.removeMachine(cluster, to as MachineId);
+    await shop.untilPhase('over');
+    await acts.refuseDataWork(cluster, from, false);
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    const type = async (line: string) => expect(await cli.run(...line.split(' ').slice(1)), said(cli)).toBe(0);
+    return { ...shop, from, spare, type, back: SKEP.returnToSource('demo', 'shop_db', from) };
+  }
+
+  it('is replaced by the files on the source after the move of another service', async () => {
+    const shop = await afterLoss();
+    await shop.type(SKEP.move('demo', 'shop_files', shop.spare));
+    const down = problemsOf(shop.status()).find(({ reason }) => reason === 'ServiceDown');
+    await runAdvice(down?.nextSteps ?? [], shop.back, shop.type);
+  });
+
+  it.each(['from', 'spare'] as const)('leaves those files protected after a restore to: %s', async (node) => {
+    const shop = await afterLoss();
+    await shop.type(SKEP.move('demo', 'shop_files', shop.spare));
+    await shop.type(`${SKEP.restore('demo', 'shop_db')} --to ${shop[node]}`);
+    shop.commit('second');
+    const hold = () => shop.status().holds.find(({ machine }) => machine === shop.from);
+    await shop.until(() => hold() || !shop.machines().includes(shop.from));
+    expect(hold()?.why).toContain('either choice loses writes');
+    await runAdvice(hold()?.nextSteps ?? [], shop.back, shop.type);
+  });
+});
+
+describe('the source of a move', () => {
+  const side = app('rows', {
+    ...labelled({ ...HOME, 'skep.backup': 'none' }),
+    volumes: [mount('rows', '/rows', { read_only: true })],
+  });
+
+  it.each([
+    ['with backups', HOME],
+    ['without backups', { ...HOME, 'skep.backup': 'none' }],
+  ])('stays for a database %s that was scaled to 0, also after a later move', async (_, labels) => {
+    const stack = (replicas: number) => ({
+      db: postgres('rows', labelled(labels, { replicas })),
+      side,
+      ...SAVED_FILES,
+    });
+    const shop = await afterSwitch(stack(1));
+    shop.commit('second', {}, {}, stack(0));
+    await shop.wait(20_000);
+    await shop.cli.run('move', 'demo', 'shop_side', shop.from, '--max-downtime', '1s');
+    await shop.wait(10 * 60_000);
+    expect(shop.hold()?.why).toContain('shop_db is scaled to 0');
+  });
+
+  it('stays during a move back that outlasts the verification', async () => {
+    const shop = await afterSwitch();
+    await shop.wait(60_000);
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId);
+    shop.sim.hooks.beforePass = async () => {};
+    shop.ask('move', { service: 'shop_db', to: shop.from, limitMs: 300_000 });
+    await shop.wait(4 * 60_000);
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId, false);
+    await shop.untilPhase('over');
+    expect(shop.status().move).toMatchObject({ to: shop.from, state: 'Moved' });
   });
 });
 
@@ -655,6 +731,59 @@ describe('skep restore --undo --to', () => {
     await shop.wait(120_000);
     expect(requestOf(shop)).toMatchObject({ state: 'Failed', message: expect.stringContaining('Permission denied') });
     expect(await tasks()).toEqual(before);
+  });
+
+  it('starts the service on the destination again if the source refuses data work during the swap', async () => {
+    const shop = await afterSwitch();
+    const { sim } = shop;
+    await shop.type(`${shop.back} --no-wait`);
+    await shop.until(() => sim.worlds.read(sim.cluster)?.record?.backups?.operation?.phase === 'swap');
+    await sim.acts.refuseDataWork(sim.cluster, shop.from as MachineId);
+    await shop.wait(12 * 60_000);
+    expect(requestOf(shop)).toMatchObject({ state: 'Failed', message: expect.stringContaining('Permission denied') });
+    expect(shop.status().stacks?.[0]?.state).toBe('Healthy');
+  });
+
+  it('does not start a service without backups on its own half-swapped data, and can be repeated', async () => {
+    const shop = await afterSwitch({ ...UNSAVED, ...SAVED_FILES });
+    const { sim } = shop;
+    await shop.destroy();
+    await shop.untilDown();
+    const placement = { constraints: [`node.hostname==${shop.from}`] };
+    const db = postgres('rows', labelled({ 'skep.backup': 'none' }, { placement }));
+    shop.commit('second', {}, {}, { db, ...SAVED_FILES });
+    await shop.until(() => shop.status().stacks?.[0]?.change);
+    await shop.type(SKEP.confirm('demo', shop.status().stacks?.[0]?.change));
+    await shop.wait(2 * 60_000);
+    const data = sim.provider.data ?? expect.fail('there is no data work');
+    const { observe } = data;
+    data.observe = async (...args) => {
+      const { work } = sim.worlds.read(sim.cluster)?.record?.backups ?? {};
+      return work?.act.kind === 'swap' ? ok({ id: work.id, result: { problem: 'I/O error' } }) : observe(...args);
+    };
+    await shop.type(`${shop.back} --no-wait`);
+    await shop.until(() => requestOf(shop)?.state === 'Failed');
+    await shop.wait(60_000);
+    const service = (await sim.world()).swarm?.services.find(({ name }) => name === 'shop_db');
+    expect(service && isAwaitingRestore(service)).toBe(true);
+    Object.assign(data, { observe });
+    await runAdvice(shop.hold()?.nextSteps ?? [], shop.back, shop.type);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+  });
+
+  it('says how to cancel a move back that it waits for', async () => {
+    const shop = await afterSwitch();
+    const { beforePass } = shop.sim.hooks;
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.to as MachineId);
+    shop.sim.hooks.beforePass = async () => {};
+    shop.ask('move', { service: 'shop_db', to: shop.from, limitMs: 300_000 });
+    await shop.untilPhase('copy');
+    Object.assign(shop.sim.hooks, { beforePass });
+    await shop.type(`${shop.back} --no-wait`);
+    const cancel = SKEP.move('demo', 'shop_db', shop.to);
+    expect(requestOf(shop)?.message).toContain(cancel);
+    await shop.type(cancel);
+    await shop.until(() => requestOf(shop)?.state === 'Succeeded');
   });
 
   it('starts the service on the destination again if the source is destroyed during the swap', async () => {
