@@ -16,6 +16,9 @@
 . "${0%/*}/trash.sh"
 
 TAB=$(printf '\t')
+# An empty directory in a volume of replaced data, for as long as a move has set only some of the files aside there.
+# shellcheck disable=SC2034 # for the scripts that source this file
+INCOMPLETE=.skep_incomplete
 
 # host_path PATH: prints where this container sees the node's PATH. Resolves symbolic links as the node would.
 host_path() {

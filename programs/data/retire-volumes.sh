@@ -29,6 +29,7 @@ retire() {
   [ -z "$SKEP_IS_OVER" ] || delete_directory "$live/.skep_coming" || return
   if ! is_empty "$live"; then
     can_rename "$live" "$replaced" || fail "$(journal_volume "$live") is a mount point, so its contents cannot be moved to $name"
+    mkdir -p "$replaced/$INCOMPLETE" && sync "$replaced" || return
     copy_attributes "$live" "$replaced" && move_all "$live" "$replaced"
   fi
   if ! is_empty "$live"; then
@@ -36,6 +37,7 @@ retire() {
     conflicts=$(mktemp -d "$replaced/skep-conflict-XXXXXX") && move_all "$live" "$conflicts"
     is_empty "$live" || fail "could not move the contents of $(journal_volume "$live") to $name"
   fi
+  delete_directory "$replaced/$INCOMPLETE" || return
   # The entry is the marker of copy.sh.
   if [ -z "$(find "$replaced" -mindepth 1 -maxdepth 1 ! -name .skep_copying 2>&1 | head -n 1)" ]; then
     delete_volume "$name"

@@ -251,7 +251,11 @@ start_undo() {
   sync -f "$journal" && set_state staged
 }
 
-expect_files() { [ -n "$(ls -A "$staged" 2>/dev/null)" ] || fail "the files that the move set aside for $source have been removed"; }
+expect_files() {
+  [ -n "$(ls -A "$staged" 2>/dev/null)" ] || fail "the files that the move set aside for $source have been removed"
+  [ ! -e "$staged/$INCOMPLETE" ] ||
+    fail "the move set only some of the files of $source aside. Its final snapshot has all of them"
+}
 
 start_return() { for_each_area "$SKEP_JOURNAL" expect_files && sync -f "$journal" && set_state staged; }
 

@@ -162,6 +162,18 @@ describe('swap', () => {
     }
   });
 
+  it('refuses to return to files that a move has set aside only in part', () => {
+    const node = aNode({ v: { a: 'current' } });
+    const journal = node.stage('_1', { a: 'old' }, {});
+    const marker = join(node.root, journal.areas[0]?.staged.path ?? '', '.skep_incomplete');
+    const swapBack = () => node.run('swap.sh', { SKEP_JOURNAL: journal.path, SKEP_IS_RETURN: '1' });
+    mkdirSync(marker);
+    expect(swapBack()).toMatchObject({ problem: expect.stringContaining('only some of the files'), isUnchanged: true });
+    expect(node.live()).toEqual([{ a: 'current' }]);
+    rmSync(marker, { recursive: true });
+    expect([swapBack().problem, node.live()]).toEqual([null, [{ a: 'old' }]]);
+  });
+
   it.each([false, true])('rolls back all sources when one cannot be moved (copying: %s)', (isAcross) => {
     const node = aNode({ v: OLD, w: { immutable: 'old' } }, isAcross);
     const journal = node.stage('_1', NEW);

@@ -87,6 +87,7 @@ function aVolume(has: Files = OLD) {
     finishMove,
     files,
     replacedFiles: () => files(replaced),
+    isIncomplete: () => existsSync(join(replaced, '.skep_incomplete')),
     entries: () => readdirSync(volume),
     write: (more: Files) => put(within('data/v', more)),
     remove: (path: string) => rmSync(join(volume, path), { recursive: true }),
@@ -184,10 +185,10 @@ describe('the cleanup after a move', () => {
     'empties the old volume into replaced data when it is killed at rename %i and run again',
     (at) => {
       const before = { ...OLD, '.skep_moved_1/a': 'left by skep 0.6' };
-      const { finishMove, entries, replacedFiles } = aVolume({ ...before, '.skep_copying': '' });
-      expect(finishMove(at).status).toBe(KILLED);
+      const { finishMove, entries, replacedFiles, isIncomplete } = aVolume({ ...before, '.skep_copying': '' });
+      expect([finishMove(at).status, isIncomplete()]).toEqual([KILLED, true]);
       expect(finishMove()).toMatchObject({ status: 0, stdout: expect.stringContaining('"replaced":["replaced"]') });
-      expect(entries()).toEqual([]);
+      expect([entries(), isIncomplete()]).toEqual([[], false]);
       expect(replacedFiles()).toEqual(before);
     },
   );
