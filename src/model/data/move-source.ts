@@ -3,7 +3,7 @@ import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterRecord } from '../record.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 import { recordedCopies } from './legacy-volumes.ts';
-import type { Move } from './move.ts';
+import { type Move, servicesInMove } from './move.ts';
 import type { ReplacedBy } from './replaced-data.ts';
 import type { VolumeCopy } from './volumes.ts';
 
@@ -35,16 +35,16 @@ export function failedAsideOf(
   return hasFailed && move.from === disk?.node ? move : undefined;
 }
 
-/** The move that has failed to set this copy aside, while its service is still on the destination. */
+/** The move that has failed to set this copy aside, while its services are still on the destination. */
 export function moveThatLeftInPlace(
   copy: VolumeCopy,
   record: Pick<ClusterRecord, 'backups' | 'spec'>,
   services: readonly ServiceView[],
 ): Move | undefined {
   const move = failedAsideOf(copy, record);
-  return move && services.some((view) => view.name === move.service && pinnedNodeFromConstraints(view) === move.to)
-    ? move
-    : undefined;
+  if (!move || !services.some(({ name }) => name === move.service)) return undefined;
+  const moved = services.filter(({ name }) => servicesInMove(move).includes(name));
+  return moved.every((service) => pinnedNodeFromConstraints(service) === move.to) ? move : undefined;
 }
 
 /**

@@ -93,8 +93,6 @@ export const rolloutMoveSchema = z.object({
   isPostponed: z.exactOptional(z.literal(true)),
   /** Why the volumes did not move. */
   why: z.exactOptional(z.string()),
-  /** The move, if it has ended without setting the source's files aside. `skep retry --rollout` repeats that phase. */
-  failedAside: z.exactOptional(moveSchema),
 });
 export type RolloutMove = Readonly<z.output<typeof rolloutMoveSchema>>;
 

@@ -1,10 +1,10 @@
 import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
-import { type Move, type RolloutMove, servicesInMove } from '../../../model/data/move.ts';
+import type { Move, RolloutMove } from '../../../model/data/move.ts';
+import { moveThatLeftInPlace } from '../../../model/data/move-source.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
+import { isCurrent } from '../../../model/data/volumes.ts';
 import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
-import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Rollout } from '../../../model/record.ts';
 import { retriedAt } from '../../../model/retry.ts';
 import { reachableNode } from '../backups/data-nodes.ts';
@@ -49,15 +49,16 @@ export function withAttempt(rollout: Rollout, attempt: Attempt, situation: Situa
 }
 
 /** The rollout with the start or the outcome of its move, as this reconciliation records that move. */
-export function withMove(recorded: Rollout | null, move: Move | undefined, situation: Situation): Rollout | null {
-  const rollout = recorded && move ? withoutDisturbedAside(recorded, move) : recorded;
+export function withMove(rollout: Rollout | null, move: Move | undefined, situation: Situation): Rollout | null {
   if (!rollout || !move?.rollout) return rollout;
   const { sources: volumes, from, to, asked, why } = move;
   const isKnown = asked === situation.record.backups?.move?.asked || rollout.moves?.some(({ at }) => at === asked);
   if (!isKnown) return withAttempt(rollout, { volumes, from, to }, situation);
   const moves = rollout.moves?.map((earlier): RolloutMove => {
     if (earlier.at !== asked) return earlier;
-    const recorded = withAsideOutcome(earlier, move, situation);
+    // The phase answers the last retry, so its failure needs another one.
+    const recorded =
+      move.phase === 'aside' ? { ...earlier, retriedAt: retriedAt(situation.record.intents, 'rollout') } : earlier;
     if (recorded.why === why) return recorded;
     // A cancellation can come too late.
     const { why: _, ...entry } = recorded;
@@ -71,54 +72,29 @@ export function withMove(recorded: Rollout | null, move: Move | undefined, situa
   return moves ? { ...rollout, moves } : rollout;
 }
 
-/**
- * The rollout without a failed `aside` on the destination of this move. Even a canceled move takes those files out of their
- * volume, so repeating the phase would set an empty volume aside, and offer a return to it.
- */
-function withoutDisturbedAside(rollout: Rollout, { to, sources }: Move): Rollout {
-  const isDisturbed = ({ from, volumes, failedAside }: RolloutMove): boolean =>
-    failedAside !== undefined && from === to && volumes.some((volume) => sources.includes(volume));
-  if (!rollout.moves?.some(isDisturbed)) return rollout;
-  const moves = rollout.moves.map((attempt) => {
-    const { failedAside: _, ...rest } = attempt;
-    return isDisturbed(attempt) ? rest : attempt;
-  });
-  return { ...rollout, moves };
+/** An attempt whose move left its superseded files in the source's volumes. `skep retry --rollout` repeats that phase. */
+interface FailedAside {
+  readonly attempt: RolloutMove;
+  readonly move: Move;
 }
 
-/** The attempt with the failure of its move's phase `aside`, or without it while a retry repeats that phase. */
-function withAsideOutcome(attempt: RolloutMove, move: Move, { record }: Situation): RolloutMove {
-  const { failedAside, ...rest } = attempt;
-  if (move.phase === 'aside' && failedAside) return { ...rest, retriedAt: retriedAt(record.intents, 'rollout') };
-  const hasFailed = move.phase === 'over' && move.why === undefined && move.trouble !== undefined;
-  return hasFailed && !failedAside ? { ...attempt, failedAside: move } : attempt;
-}
-
-/** The move that left its superseded files in the node's volumes, while its services are still on the destination. */
-export function failedAsideOn(node: Node, { record, copies, swarm }: LiveSituation): RolloutMove | undefined {
-  return record.rollout?.moves?.find(({ from, to, volumes, failedAside }) => {
-    if (!failedAside || from !== node.member?.hostname) return false;
-    const isOnSource = copiesOfSources(copies, volumes).some(
-      ({ disk, mark }) => disk?.node === from && mark === 'superseded',
-    );
-    return (
-      isOnSource &&
-      servicesInMove(failedAside).every((name) => {
-        const service = swarm.services.find((candidate) => candidate.name === name);
-        return service && pinnedNodeFromConstraints(service) === to;
-      })
-    );
-  });
+/** The failure on this node, while the services of its move are still on the destination. */
+export function failedAsideOn(node: Node, { record, copies, swarm }: LiveSituation): FailedAside | undefined {
+  return copies.flatMap((copy) => {
+    const move = copy.disk?.node === node.member?.hostname && moveThatLeftInPlace(copy, record, swarm.services);
+    const attempt = move && record.rollout?.moves?.find(({ at }) => at === move.asked);
+    return move && attempt ? { attempt, move } : [];
+  })[0];
 }
 
 /** The hold on the replacement of a node with such a move. Null after `skep retry --rollout`. */
-export function failedAsideHold({ machine }: Node, attempt: RolloutMove, situation: Situation): Hold | null {
-  const { volumes, from, to, failedAside } = attempt;
+export function failedAsideHold({ machine }: Node, { attempt, move }: FailedAside, situation: Situation): Hold | null {
+  const { volumes, from, to } = attempt;
   if (!isSinceRetry(attempt, situation)) return null;
   return {
     reason: 'ReplacementHeld',
     what: `replace ${machine.id}`,
-    why: `${volumes.join(', ')} has moved to ${to}, but skep could not set the old files aside on ${from}: ${failedAside?.trouble}`,
+    why: `${volumes.join(', ')} has moved to ${to}, but skep could not set the old files aside on ${from}: ${move.trouble}`,
     ...clearedBy(commandStep('fix the cause, and run ', SKEP.retry(situation.record.cluster, 'rollout'))),
     ask: 'retry',
   };

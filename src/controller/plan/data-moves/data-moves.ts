@@ -206,12 +206,12 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
     operatorHold(record.cluster, node, 'replace') ??
     (unfinished ? failedAsideHold(node, unfinished, situation) : attemptHold(node, volumes, situation));
   if (hold) return { isBlocked: true, holds: [hold] };
-  if (unfinished?.failedAside)
+  if (unfinished)
     return {
       waits: [
-        dataWait(`the old files on ${unfinished.from} are set aside after the backups and requests that are due`),
+        dataWait(`the old files on ${unfinished.move.from} are set aside after the backups and requests that are due`),
       ],
-      order: { kind: 'repeat-aside', move: unfinished.failedAside },
+      order: { kind: 'repeat-aside', move: unfinished.move },
     };
   const change = changeInProgress(volumes, situation);
   if (change !== null) return waitFor(node, change);
