@@ -219,7 +219,8 @@ describe.runIf(LONG)('a migration that is an ordinary service', () => {
     const seed = { image: shop.image('1'), command: ['sh', '-c', script], deploy };
     return shop.release(script, { 'compose.yaml': { ...rest, services: { ...services, seed } } });
   };
-  const result = () => shop.until('a result', ({ state }: Stack) => state !== 'Deploying');
+  // The stack is Waiting while git has its lock.
+  const result = () => shop.until('a result', ({ state }: Stack) => state !== 'Deploying' && state !== 'Waiting');
 
   it('succeeds in a new version, although Docker pauses the update', async () => {
     await once('echo 1');

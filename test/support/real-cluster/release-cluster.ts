@@ -81,7 +81,8 @@ export async function startReleaseCluster(name: string, subnet: number, fields: 
       hasStack = true;
       git('add', '-A');
       git('commit', '-qm', subject);
-      await until(`seen: ${subject}`, ({ hash }) => hash !== before);
+      // While git has its lock, the stack waits without a hash.
+      await until(`seen: ${subject}`, ({ hash, state }) => hash !== before && (hash || state !== 'Waiting'));
     },
     async skep(...args: string[]): Promise<{ code: number | string; output: string }> {
       const process = startSkep(workspace, args, { DOCKER_HOST: engine.dockerHost });
