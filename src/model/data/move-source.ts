@@ -32,7 +32,8 @@ export function failedAsideOf(
   const isLastOnDisk = last?.sources.includes(source) && [last.from, last.to].includes(disk?.node ?? '');
   const move = isLastOnDisk ? last : failedAside;
   const hasFailed = move?.phase === 'over' && move.why === undefined && move.trouble !== undefined;
-  return hasFailed && move.from === disk?.node ? move : undefined;
+  if (!hasFailed || move.from !== disk?.node) return undefined;
+  return failedAside?.isReplaced && failedAside.asked === move.asked ? { ...move, isReplaced: true } : move;
 }
 
 /** The move that has failed to set this copy aside, while its services are still on the destination. */
@@ -98,7 +99,7 @@ export function moveSourceOf(
   const restore = users
     .flatMap(({ name }) => backups?.services[name]?.aside ?? [])
     .find(({ at = 0, setup }) => at > until && !setup);
-  const isReplaced = inPlace ? restore !== undefined : unverified?.to === '';
+  const isReplaced = inPlace ? inPlace.isReplaced === true || restore !== undefined : unverified?.to === '';
   const isDiverged = !isEnding && (isReplaced || users.some(({ displaced }) => displaced));
   return {
     node: disk.node,

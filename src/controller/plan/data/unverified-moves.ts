@@ -40,7 +40,8 @@ export function movesFrom(copy: VolumeCopy, situation: LiveSituation): MovesFrom
   const { earlier = [], ...latest } = recorded?.unverified ?? {};
   const follow = (move: UnverifiedMove | undefined): readonly FollowedMove[] =>
     move ? followMove(withDelivery(move, copy, situation), source, disk.node, situation) : [];
-  const failed = recorded && failedAsideOf(recorded, situation.record);
+  const unfinished = recorded && failedAsideOf(recorded, situation.record);
+  const failed = unfinished && withReplacement(unfinished, source, situation);
   const completed = completedMove(copy, situation) ?? (failed && unseenMove(failed, copy, situation));
   const failedAside = !completed && copy.mark === 'superseded' ? failed : undefined;
   const unverified = [completed, 'at' in latest ? latest : undefined, ...earlier].flatMap(follow);
@@ -52,6 +53,10 @@ export function movesFrom(copy: VolumeCopy, situation: LiveSituation): MovesFrom
   const stopOf = ({ stoppedAt = 0 }: FollowedMove): number => stoppedAt;
   return { unverified: [reopened, ...unverified].sort((a, b) => stopOf(b) - stopOf(a)) };
 }
+
+/** Records a restore on the move. The backup entry that shows it does not outlast an upgrade, or a change of the method. */
+const withReplacement = (move: Move, source: string, situation: LiveSituation): Move =>
+  wasRestoredAfter(move.stoppedAt ?? move.since, source, situation) ? { ...move, isReplaced: true } : move;
 
 /**
  * The move that has just emptied the copy, even if a service already runs on the empty volume. It needs no verification if
@@ -65,7 +70,7 @@ function completedMove({ source, disk }: VolumeCopy, situation: LiveSituation): 
   const { stoppedAt } = move;
   return {
     ...{ at: now, since: now, tasks: '', ...(stoppedAt !== undefined && { stoppedAt }) },
-    to: wasRestoredAfter(stoppedAt ?? now, source, situation) ? '' : move.to,
+    to: withReplacement(move, source, situation).isReplaced ? '' : move.to,
     aside: { service: move.service, mark: asideMarkOf(move) },
     ...(startedBy(move).length === 0 && { needsNoProof: true }),
   };
@@ -79,7 +84,7 @@ function unseenMove(move: Move, copy: VolumeCopy, situation: LiveSituation): Unv
   const { service, from, since, stoppedAt = since } = move;
   const isListed = filesOn(from, situation).some(({ mark }) => mark === asideMarkOf(move));
   // A superseded copy holds its node meanwhile, so it can wait for the listing.
-  if (!isCurrent(copy) && !(isListed && wasRestoredAfter(stoppedAt, copy.source, situation))) return undefined;
+  if (!isCurrent(copy) && !(isListed && move.isReplaced)) return undefined;
   const unverified = { at: since, since, tasks: '', stoppedAt, to: '', aside: { service, mark: asideMarkOf(move) } };
   return areFilesGone(unverified, from, situation) ? undefined : unverified;
 }

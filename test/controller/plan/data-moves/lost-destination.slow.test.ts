@@ -258,6 +258,30 @@ describe('a destination that is destroyed after the source has failed to set its
   });
 });
 
+describe('a restore on the destination after the source has failed to set its files aside', () => {
+  it.each([
+    ['the service has lost its backup method', UNSAVED],
+    ['a major upgrade has followed', DATABASE],
+  ])('fails the verification after skep retry --rollout, although %s', async (_, services) => {
+    const shop = await afterSwitch(
+      services === DATABASE ? { db: postgres('rows', { image: 'postgres:16' }) } : DATABASE,
+      1,
+      true,
+    );
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId, false);
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    shop.commit('second', {}, {}, services);
+    await shop.wait(60_000);
+    const change = shop.status().stacks?.[0]?.change;
+    if (change) await shop.type(SKEP.confirmUpgrade('demo', change));
+    await shop.wait(3 * 60_000);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.wait(10 * 60_000);
+    expect(shop.machines()).toContain(shop.from);
+    expect(shop.hold()?.why).toContain('either choice loses writes');
+  });
+});
+
 describe('a destination that is destroyed while the source sets its files aside unseen', () => {
   it('leaves those files protected after a restore onto the source and skep retry --rollout', async () => {
     const shop = await aShop(DATABASE, 1);
