@@ -129,7 +129,7 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
     ? readinessProblemOf(to, destination)
     : (destinationProblemOf(to, destination, situation) ??
       (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation, recorded.stoppedAt)) ??
-      scaledDownProblemOf(recorded, situation));
+      stoppedServiceProblemOf(recorded, situation));
   const lateStart = tasks === '' && destination?.member?.state === 'ready' && lateStartOf(copy, situation);
   const shortfalls: readonly Shortfall[] = [
     ...(loss ? [{ why: loss, hasFailed: true }] : []),
@@ -158,12 +158,16 @@ function lateStartOf({ source, disk }: VolumeCopy, { record, now }: LiveSituatio
 }
 
 /**
- * Describes a service that the move has started, and that was then scaled to 0. It may have failed on the data, so the
- * services that share its volumes prove nothing. Otherwise null.
+ * Describes a service that the move has started, and that was then scaled to 0 or removed. It may have failed on the data,
+ * so the services that share its volumes prove nothing. Otherwise null.
  */
-function scaledDownProblemOf({ started = [] }: FollowedMove, { swarm }: LiveSituation): string | null {
-  const stopped = swarm.services.find(({ name, replicas }) => replicas === 0 && started.includes(name));
-  return stopped ? `${stopped.name} is scaled to 0` : null;
+function stoppedServiceProblemOf({ started = [] }: FollowedMove, { swarm }: LiveSituation): string | null {
+  for (const name of started) {
+    const service = swarm.services.find((candidate) => candidate.name === name);
+    if (!service) return `${name} was removed or renamed`;
+    if (service.replicas === 0) return `${name} is scaled to 0`;
+  }
+  return null;
 }
 
 /** Identifies the tasks that run on the node. Empty unless every service runs all its replicas there. */

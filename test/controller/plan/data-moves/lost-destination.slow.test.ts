@@ -370,6 +370,16 @@ describe('the source of a move', () => {
     expect(shop.hold()?.why).toContain('shop_db is scaled to 0');
   });
 
+  it('stays for a database that was removed, until its files are deleted', async () => {
+    const shop = await afterSwitch({ db: postgres('rows', labelled(HOME)), side, ...SAVED_FILES });
+    shop.commit('second', {}, {}, { side, ...SAVED_FILES });
+    await shop.wait(10 * 60_000);
+    const { why, nextSteps = [] } = shop.hold() ?? {};
+    expect(why).toContain('shop_db was removed');
+    await shop.type(nextSteps.at(-1)?.command ?? '');
+    await shop.untilReady();
+  });
+
   it('stays during a move back that outlasts the verification', async () => {
     const shop = await afterSwitch();
     await shop.wait(60_000);
