@@ -5,9 +5,10 @@ import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterStatus } from '../status/status.ts';
 import { LABEL } from '../swarm/labels.ts';
 import { type ClusterProblem, described } from './cluster-problem.ts';
+import { saveSnapshotStep } from './recovery-steps.ts';
 import { hasFailingTasks } from './service-problems.ts';
 
-export type DataNodeInputs = Pick<ClusterStatus, 'notices' | 'volumes' | 'services' | 'stacks'>;
+export type DataNodeInputs = Pick<ClusterStatus, 'notices' | 'volumes' | 'services' | 'stacks' | 'move'>;
 
 /**
  * Gives the real cause to a service that is down because the node with its data is. Docker reports only an unmet
@@ -33,11 +34,15 @@ export function withLostDataNode(problem: ClusterProblem, status: DataNodeInputs
   const isAlone = status.services?.every(
     (other) => other === service || other.stack !== service.stack || !lostVolumeOf(other.name),
   );
+  const { move } = status;
+  const snapshot = move && [move.service, ...(move.with ?? [])].includes(name) && move.keptSnapshot;
   const withoutBackup =
     isAlone && ofStack?.some(({ losesData }) => losesData)
       ? ofStack
       : safestFirst(
           `if ${volume.node} still exists, bring it back`,
+          snapshot &&
+            saveSnapshotStep('its move has left a final snapshot. Before you start without the data,', snapshot),
           startEmptyStep('if that node and its disk are permanently lost'),
         );
   return {

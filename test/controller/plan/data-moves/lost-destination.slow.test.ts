@@ -469,6 +469,15 @@ describe('a volume that is deleted on the destination, and that Docker creates a
 });
 
 describe('a destination that is lost later', () => {
+  it('has its final snapshot named to a service without backups, although another service is down too', async () => {
+    const shop = await afterSwitch({ ...UNSAVED, ...SAVED_FILES });
+    await shop.untilReady();
+    await shop.destroy();
+    expect((await shop.untilDown()).map(({ command }) => command)).toContainEqual(
+      expect.stringMatching(/^restic restore last-copy-.*shop_db/),
+    );
+  });
+
   it('is replaced by the files on a source that skep has already drained', async () => {
     const shop = await afterSwitch({ ...UNSAVED, ...SAVED_FILES });
     const members = () => shop.sim.worlds.read(shop.sim.cluster)?.swarms[0]?.members ?? [];
