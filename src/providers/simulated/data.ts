@@ -9,7 +9,7 @@ import type { SimulatedOptions } from './infrastructure.ts';
 import { gone, unreachableResult } from './problems.ts';
 import { isReached, machineOf, machineSpecOf } from './reach.ts';
 import { REMOVAL_STOP_MS } from './times.ts';
-import type { World, WorldMachine } from './world.ts';
+import type { World, WorldLocalResource, WorldMachine } from './world.ts';
 
 /** Simulates the helper containers that copy service data. Their effects are in `data-work.ts`. */
 export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceData {
@@ -59,7 +59,18 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
     },
     removeReplaced: (ref, id, _query, key, signal) =>
       onMachine(ref, id, 'end-data-work', signal, (machine) => {
-        machine.things = (machine.things ?? []).filter(({ replaced }) => !replaced || replacedKeyOf(replaced) !== key);
+        const { things = [] } = machine;
+        const removed = things.flatMap(({ replaced }) => (replaced && replacedKeyOf(replaced) === key ? replaced : []));
+        // As on a real node, that ends an unseen return whose files this data may have.
+        const isRemoved = ({ replaced, returnedBy }: WorldLocalResource): boolean =>
+          removed.some(
+            (data) =>
+              data === replaced ||
+              (returnedBy !== undefined &&
+                data.source === replaced?.source &&
+                (timeOfMark(returnedBy) ?? 0) < (timeOfMark(data.mark) ?? 0)),
+          );
+        machine.things = things.filter((resource) => !isRemoved(resource));
         unstage(machine, key);
       }),
     async runsService(ref, id, service) {

@@ -5,6 +5,7 @@ import { replacedVolumeName } from '../../../src/model/data/replaced-data.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { LABEL } from '../../../src/model/swarm/labels.ts';
 import { createVolume, VOLUME_KIND } from '../../../src/providers/swarm/data/journal.ts';
+import { removeReplaced } from '../../../src/providers/swarm/data/replaced.ts';
 import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
 import { swapJob } from '../../../src/providers/swarm/data/swap.ts';
 import { aScriptedNode, VOLUMES_DIRECTORY } from '../../support/engine/scripted-node.ts';
@@ -15,6 +16,7 @@ const JOURNAL = `${VOLUMES_DIRECTORY}/skep-restore-app${FIRST}/_data`;
 
 /** The source of a move, on which a return has reached this state without the controller. */
 async function afterUnseenReturn(state: string) {
+  const progress = JSON.stringify({ journal: JOURNAL, state });
   const node = aScriptedNode({
     volumes: { pg: {} },
     responses: {
@@ -24,7 +26,7 @@ async function afterUnseenReturn(state: string) {
         State: { Status: 'exited', ExitCode: 0 },
       },
     },
-    output: { 'journal-state.sh': JSON.stringify({ journal: JOURNAL, state }) },
+    output: { 'journal-state.sh': progress, 'find-replaced.sh': progress },
   });
   const { context } = node;
   async function setAside(mark: string, source = 'pg'): Promise<string> {
@@ -59,6 +61,25 @@ describe('a return whose result the controller has not seen', () => {
       });
     },
   );
+
+  it('has nothing to swap in once the data that has replaced its files is removed', async () => {
+    const { context, setAside, repeat } = await afterUnseenReturn('done');
+    await setAside('_before_20270102_033000');
+    await removeReplaced(context, [], 'app_before_20270102_033000');
+    expect((await repeat()).variables).toMatchObject({ SKEP_JOURNAL: '' });
+  });
+
+  it.each([
+    ['its own', FIRST, 'pg'],
+    ['earlier', '_before_20270102_030500', 'pg'],
+    ["another volume's", '_before_20270102_033000', 'other'],
+  ])('is still completed after the removal of %s replaced data', async (_, mark, source) => {
+    const { context, setAside, repeat, deleted } = await afterUnseenReturn('done');
+    const removed = await setAside(mark, source);
+    await removeReplaced(context, [], `app${mark}`);
+    expect(deleted).toEqual([removed]);
+    expect((await repeat()).variables).toMatchObject({ SKEP_JOURNAL: JOURNAL });
+  });
 
   it("keeps the move's volume when later work finds its container", async () => {
     const { context, moved, deleted } = await afterUnseenReturn('done');

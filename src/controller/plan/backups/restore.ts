@@ -2,6 +2,7 @@ import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../
 import type { DataResult } from '../../../model/data/data-work.ts';
 import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isReturn, isUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
+import { parseReplacedVolume } from '../../../model/data/replaced-data.ts';
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { describeProblem } from '../../../model/problem.ts';
@@ -248,7 +249,9 @@ function afterSwap(
 ): ServiceBackupRecord {
   const { failed, shrunk, halfSwappedOn, notRestored, displacedFrom, displacedGood, rowsLost, swappedIn, ...entry } =
     previous;
-  const { mark, from, node } = operation;
+  const { from, node } = operation;
+  // A repeated return completes the swap of the first one, under that mark.
+  const { mark } = (isReturn(operation.swap) && parseReplacedVolume(result.replaced?.[0] ?? '')) || operation;
   const location = operation.swap.kind === 'swap' && { node, replaced: result.replaced ?? [] };
   const replacedBackup = lastGoodOf(previous);
   const incoming = incomingBackupsOf(previous, operation);

@@ -10,6 +10,7 @@ import {
 } from '../../../model/data/backups.ts';
 import { dataDiskOf, describeMissingDisk } from '../../../model/data/data-disks.ts';
 import { userOf } from '../../../model/data/data-users.ts';
+import { latestSourceOf, moveSourceOf } from '../../../model/data/move-source.ts';
 import type { Operation } from '../../../model/data/operation.ts';
 import { isRestorable, nodeOf } from '../../../model/data/snapshot.ts';
 import {
@@ -23,6 +24,7 @@ import {
 } from '../../../model/diagnosis.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
+import { isBackupLater, returnStep } from '../../../model/problems/recovery-steps.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { workErrorOf } from '../data-work.ts';
@@ -213,16 +215,26 @@ function diagnoseWait(
   view: ServiceView,
   entry: ServiceBackupRecord,
   availability: BackupAvailability,
-  { record: { cluster }, copies }: LiveSituation,
+  { record, copies, swarm }: LiveSituation,
 ): Diagnosis {
+  const { cluster } = record;
   const service = view.name;
   // A service that awaits a restore has no usable data to replace.
   const restore = (before = 'run ') => losslessStep(before, SKEP.restore(cluster, service));
-  if (entry.halfSwappedOn !== undefined)
-    return diagnosed(
-      `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new`,
-      restore(),
+  if (entry.halfSwappedOn !== undefined) {
+    const cause = `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new`;
+    const source = latestSourceOf(
+      service,
+      copies.map((copy) => moveSourceOf(copy, record, swarm.services)),
     );
+    return source && !isBackupLater(lastGoodOf(entry)?.at ?? 0, source)
+      ? diagnosed(
+          cause,
+          returnStep('to use the later copy,', cluster, service, source),
+          losingData(commandStep('or restore the older backup: ', SKEP.restore(cluster, service))),
+        )
+      : diagnosed(cause, restore());
+  }
   const recorded = dataDiskOf(view, copies);
   const missingDisk = recorded?.missing && recorded;
   const cause = missingDisk ? describeMissingDisk(missingDisk) : 'the volume is missing';

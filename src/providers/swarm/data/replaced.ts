@@ -27,6 +27,8 @@ interface ReplacedEntry {
   readonly paths: readonly string[];
   readonly volumes: readonly string[];
   readonly journal?: string;
+  /** What is left of the unseen returns whose files may be in this data. They must not be repeated after its removal. */
+  readonly returnVolumes?: readonly string[];
 }
 
 export const listReplaced = async (context: NodeContext, binds: readonly string[]): Promise<readonly ReplacedData[]> =>
@@ -43,6 +45,7 @@ export async function removeReplaced(context: NodeContext, binds: readonly strin
   const variables = { SKEP_PATHS: asLines(paths), SKEP_JOURNAL: entry.journal ?? '' };
   const job = await renamingJob(context, 'remove-replaced.sh', scope, variables);
   const exclusive = { sources: [...entry.volumes, ...entry.paths] };
+  for (const volume of entry.returnVolumes ?? []) await deleteVolume(context, volume);
   await deleteRequested(context, await runScript(context, { ...job, isOffline: true, exclusive }));
   for (const volume of entry.volumes) await deleteVolume(context, volume);
 }
@@ -79,6 +82,13 @@ async function findReplaced(context: NodeContext, binds: readonly string[]): Pro
   const restores = new Map(
     [...labelled, ...journals].map(({ service, mark }) => [replacedKeyOf({ service, mark }), { service, mark }]),
   );
+  // Such a return has emptied the move's volumes, but the controller has not deleted them, and may repeat it.
+  const unseenReturns = journals.filter(
+    ({ undoes = '', path, areas }) =>
+      isMoveMark(undoes) &&
+      states.get(path) === 'done' &&
+      areas.some(({ staged }) => labelled.some(({ location }) => location === staged.volume)),
+  );
   return [
     ...[...restores].flatMap(([key, { service, mark }]): readonly ReplacedEntry[] => {
       const belongsToRestore = (candidate: Pick<Journal, 'service' | 'mark'>): boolean =>
@@ -95,12 +105,24 @@ async function findReplaced(context: NodeContext, binds: readonly string[]): Pro
       const bytes = locations.reduce((sum, { path }) => sum + (sizes.get(path) ?? 0), 0);
       const copies = locations.map(({ source, location }) => ({ source, location, directory: '' }));
       const names = locations.map(({ location }) => location).filter((location) => !location.startsWith('/'));
+      const replacedReturns = unseenReturns.filter(
+        (earlier) =>
+          origin !== 'staged' &&
+          (timeOfMark(earlier.mark) ?? 0) < (timeOfMark(mark) ?? 0) &&
+          earlier.areas.some((area) => copies.some(({ source }) => source === area.source)),
+      );
+      // Without its journal, a repeated return would swap the emptied volumes in.
+      const obsolete = journal && !unseenReturns.includes(journal) ? journal : undefined;
       return [
         {
           item: { key, origin, service, at: timeOfMark(mark), bytes, copies },
           paths: locations.map(({ path }) => path),
-          volumes: journal ? [...names, journal.volume] : names,
-          ...(journal && { journal: journal.path }),
+          volumes: obsolete ? [...names, obsolete.volume] : names,
+          ...(obsolete && { journal: obsolete.path }),
+          returnVolumes: replacedReturns.flatMap(({ areas, volume }) => [
+            ...areas.flatMap(({ staged }) => staged.volume ?? []),
+            volume,
+          ]),
         },
       ];
     }),

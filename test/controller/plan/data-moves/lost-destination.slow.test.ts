@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
 import { REMEDIATION_COMMANDS, SKEP } from '../../../../src/model/commands.ts';
+import { parseReplacedVolume, replacedIdOf, replacedKeyOf } from '../../../../src/model/data/replaced-data.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { formatUtcTime } from '../../../../src/model/iso-time.ts';
 import { isAwaitingRestore, withPinnedNode } from '../../../../src/model/policy/pinned-node.ts';
@@ -880,6 +881,46 @@ describe('skep restore --undo --to', () => {
     await runAdvice(await shop.untilDown(), shop.back, shop.type);
     expect(shop.writesOn(from)).toMatchObject(shop.delivered);
     expect(shop.status().volumes?.filter(({ moveSource }) => moveSource)).toEqual([]);
+  });
+
+  async function swapUnseen(shop: Awaited<ReturnType<typeof afterSwitch>>): Promise<void> {
+    const { acts, cluster, worlds } = shop.sim;
+    const from = shop.from as MachineId;
+    await shop.type(`${shop.back} --no-wait`);
+    await shop.until(() => worlds.read(cluster)?.machines.some(({ helper }) => helper?.act.kind === 'swap'));
+    await acts.refuseDataWork(cluster, from);
+    await acts.cutOff(cluster, from);
+    await shop.until(() => requestOf(shop)?.state === 'Failed');
+    await acts.refuseDataWork(cluster, from, false);
+    await acts.heal(cluster, from);
+    await shop.wait(60_000);
+  }
+
+  it('is advised before the older backup after an unseen swap, and can be undone once it was repeated', async () => {
+    const shop = await afterSwitch();
+    await shop.destroy();
+    await shop.untilDown();
+    await shop.type(SKEP.restoreLostNode('demo', shop.to));
+    const restored = Object.keys(shop.writesOn(shop.from));
+    await swapUnseen(shop);
+    expect
+      .soft(problemsOf(shop.status()).find(({ reason }) => reason === 'AwaitingRestore')?.nextSteps)
+      .toMatchObject([{ command: shop.back }, { command: SKEP.restore('demo', 'shop_db'), losesData: true }]);
+    await shop.type(shop.back);
+    await shop.type(SKEP.undoRestore('demo', 'shop_db'));
+    expect(Object.keys(shop.writesOn(shop.from))).toEqual(expect.arrayContaining(restored));
+  });
+
+  it('does not succeed once the files that an unseen swap had placed were replaced and removed', async () => {
+    const shop = await afterSwitch();
+    await shop.destroy();
+    await shop.untilDown();
+    await swapUnseen(shop);
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    const [volume = ''] = /skep-replaced-shop_db_before_\S+-0/.exec(said(shop.cli)) ?? [];
+    const key = replacedKeyOf(parseReplacedVolume(volume) ?? expect.fail(said(shop.cli)));
+    await shop.type(SKEP.removeReplaced('demo', replacedIdOf(shop.from, key)));
+    expect(await shop.cli.run(...shop.back.split(' ').slice(1)), said(shop.cli)).not.toBe(0);
   });
 
   it('does not start a service without backups on the source after a failed swap, and can be repeated', async () => {
