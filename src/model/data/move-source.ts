@@ -33,7 +33,8 @@ export function failedAsideOf(
   const move = isLastOnDisk ? last : failedAside;
   const hasFailed = move?.phase === 'over' && move.why === undefined && move.trouble !== undefined;
   if (!hasFailed || move.from !== disk?.node) return undefined;
-  return failedAside?.isReplaced && failedAside.asked === move.asked ? { ...move, isReplaced: true } : move;
+  const dataOn = failedAside?.asked === move.asked ? failedAside.dataOn : undefined;
+  return dataOn === undefined ? move : { ...move, dataOn };
 }
 
 /** The move that has failed to set this copy aside, while its services are still on the destination. */
@@ -99,7 +100,7 @@ export function moveSourceOf(
   const restore = users
     .flatMap(({ name }) => backups?.services[name]?.aside ?? [])
     .find(({ at = 0, setup }) => at > until && !setup);
-  const isReplaced = inPlace ? inPlace.isReplaced === true || restore !== undefined : unverified?.to === '';
+  const isReplaced = inPlace ? inPlace.dataOn === '' || restore !== undefined : unverified?.to === '';
   const isDiverged = !isEnding && (isReplaced || users.some(({ displaced }) => displaced));
   return {
     node: disk.node,

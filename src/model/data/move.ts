@@ -54,8 +54,8 @@ export const moveSchema = z.object({
   isWhole: z.exactOptional(z.literal(true)),
   /** The node on which the move has just emptied the volumes. Omitted once `data` in the record says so. */
   emptied: z.exactOptional(z.string()),
-  /** After a failed phase `aside`: a restore has replaced the delivered data, so a repetition of that phase verifies nothing. */
-  isReplaced: z.exactOptional(z.literal(true)),
+  /** After a failed phase `aside`: the host name that has the delivered data. Empty once other data has replaced that. */
+  dataOn: z.exactOptional(z.string()),
   /** The downtime, in ms. */
   awayMs: z.exactOptional(z.number()),
   /** The last failure in this phase. */

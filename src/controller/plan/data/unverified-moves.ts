@@ -41,7 +41,7 @@ export function movesFrom(copy: VolumeCopy, situation: LiveSituation): MovesFrom
   const follow = (move: UnverifiedMove | undefined): readonly FollowedMove[] =>
     move ? followMove(withDelivery(move, copy, situation), source, disk.node, situation) : [];
   const unfinished = recorded && failedAsideOf(recorded, situation.record);
-  const failed = unfinished && withReplacement(unfinished, source, situation);
+  const failed = unfinished && { ...unfinished, dataOn: deliveredTo(unfinished, source, situation) };
   const completed = completedMove(copy, situation) ?? (failed && unseenMove(failed, copy, situation));
   const failedAside = !completed && copy.mark === 'superseded' ? failed : undefined;
   const unverified = [completed, 'at' in latest ? latest : undefined, ...earlier].flatMap(follow);
@@ -54,9 +54,12 @@ export function movesFrom(copy: VolumeCopy, situation: LiveSituation): MovesFrom
   return { unverified: [reopened, ...unverified].sort((a, b) => stopOf(b) - stopOf(a)) };
 }
 
-/** Records a restore on the move. The backup entry that shows it does not outlast an upgrade, or a change of the method. */
-const withReplacement = (move: Move, source: string, situation: LiveSituation): Move =>
-  wasRestoredAfter(move.stoppedAt ?? move.since, source, situation) ? { ...move, isReplaced: true } : move;
+/** As `to` of an unverified move, for a move that has not recorded one yet. */
+function deliveredTo(move: Move, source: string, situation: LiveSituation): string {
+  const { from, to, dataOn = to, since, stoppedAt = since } = move;
+  if (wasRestoredAfter(stoppedAt, source, situation)) return '';
+  return followMove({ at: since, since, tasks: '', to: dataOn }, source, from, situation)[0]?.to ?? '';
+}
 
 /**
  * The move that has just emptied the copy, even if a service already runs on the empty volume. It needs no verification if
@@ -70,7 +73,7 @@ function completedMove({ source, disk }: VolumeCopy, situation: LiveSituation): 
   const { stoppedAt } = move;
   return {
     ...{ at: now, since: now, tasks: '', ...(stoppedAt !== undefined && { stoppedAt }) },
-    to: withReplacement(move, source, situation).isReplaced ? '' : move.to,
+    to: deliveredTo(move, source, situation),
     aside: { service: move.service, mark: asideMarkOf(move) },
     ...(startedBy(move).length === 0 && { needsNoProof: true }),
   };
@@ -84,7 +87,7 @@ function unseenMove(move: Move, copy: VolumeCopy, situation: LiveSituation): Unv
   const { service, from, since, stoppedAt = since } = move;
   const isListed = filesOn(from, situation).some(({ mark }) => mark === asideMarkOf(move));
   // A superseded copy holds its node meanwhile, so it can wait for the listing.
-  if (!isCurrent(copy) && !(isListed && move.isReplaced)) return undefined;
+  if (!isCurrent(copy) && !(isListed && move.dataOn === '')) return undefined;
   const unverified = { at: since, since, tasks: '', stoppedAt, to: '', aside: { service, mark: asideMarkOf(move) } };
   return areFilesGone(unverified, from, situation) ? undefined : unverified;
 }

@@ -283,6 +283,34 @@ describe('a restore on the destination after the source has failed to set its fi
   });
 });
 
+describe('an empty start on a third node after the source has failed to set its files aside', () => {
+  it('fails the verification after skep retry --rollout, although that data has moved to the destination', async () => {
+    const shop = await afterSwitch(DATABASE, 1, true);
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId, false);
+    const commit = (deploy: object) =>
+      shop.commit('second', {}, { workers: [{ name: 'web', count: 3 }] }, { db: postgres('rows', { deploy }) });
+    const third = () =>
+      shop
+        .status()
+        .nodes.find(
+          ({ name, role, state }) => ![shop.from, shop.to].includes(name) && role === 'worker' && state === 'ready',
+        )?.name;
+    commit({});
+    await shop.until(third);
+    commit({ placement: { constraints: [`node.hostname==${third()}`] } });
+    await shop.until(() => shop.status().stacks?.[0]?.change);
+    await shop.type(SKEP.confirm('demo', shop.status().stacks?.[0]?.change));
+    await shop.wait(2 * 60_000);
+    commit({});
+    await shop.wait(2 * 60_000);
+    await shop.type(SKEP.move('demo', 'shop_db', shop.to));
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.wait(15 * 60_000);
+    expect(shop.machines()).toContain(shop.from);
+    expect(shop.hold()?.why).toContain('either choice loses writes');
+  });
+});
+
 describe('a destination that is destroyed while the source sets its files aside unseen', () => {
   it('leaves those files protected after a restore onto the source and skep retry --rollout', async () => {
     const shop = await aShop(DATABASE, 1);
