@@ -219,22 +219,24 @@ function diagnoseWait(
 ): Diagnosis {
   const { cluster } = record;
   const service = view.name;
+  const files = latestSourceOf(
+    service,
+    copies.map((copy) => moveSourceOf(copy, record, swarm.services)),
+  );
+  const backupAt = Math.max(lastGoodOf(entry)?.at ?? 0, availability.kind === 'backup' ? availability.snapshot.at : 0);
+  const wayBack =
+    files && !isBackupLater(backupAt, files) && returnStep('to use the later copy,', cluster, service, files);
   // A service that awaits a restore has no usable data to replace.
-  const restore = (before = 'run ') => losslessStep(before, SKEP.restore(cluster, service));
-  if (entry.halfSwappedOn !== undefined) {
-    const cause = `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new`;
-    const source = latestSourceOf(
-      service,
-      copies.map((copy) => moveSourceOf(copy, record, swarm.services)),
+  const restore = (before = 'run ') =>
+    wayBack
+      ? losingData(commandStep('or restore the older backup: ', SKEP.restore(cluster, service)))
+      : losslessStep(before, SKEP.restore(cluster, service));
+  if (entry.halfSwappedOn !== undefined)
+    return diagnosed(
+      `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new`,
+      wayBack,
+      restore(),
     );
-    return source && !isBackupLater(lastGoodOf(entry)?.at ?? 0, source)
-      ? diagnosed(
-          cause,
-          returnStep('to use the later copy,', cluster, service, source),
-          losingData(commandStep('or restore the older backup: ', SKEP.restore(cluster, service))),
-        )
-      : diagnosed(cause, restore());
-  }
   const recorded = dataDiskOf(view, copies);
   const missingDisk = recorded?.missing && recorded;
   const cause = missingDisk ? describeMissingDisk(missingDisk) : 'the volume is missing';
@@ -244,7 +246,8 @@ function diagnoseWait(
     case 'backup': {
       const { at, bytes, service: source } = availability.snapshot;
       const backup = `a backup of ${formatUtcTime(at)} (${formatByteSize(bytes)})`;
-      if (source === service) return diagnosed(`${cause}, and the repository has ${backup}`, restore(), startEmpty());
+      if (source === service)
+        return diagnosed(`${cause}, and the repository has ${backup}`, wayBack, restore(), startEmpty());
       return diagnosed(
         `${cause}, and the service or its stack seems to be renamed: ${source} has ${backup}`,
         'to keep later changes, give it its old name again',
@@ -274,7 +277,7 @@ function diagnoseWait(
           startEmpty(),
         );
       return missingDisk
-        ? diagnosed(`${cause}, and the repository has no backup of the service`, startEmpty())
+        ? diagnosed(`${cause}, and the repository has no backup of the service`, wayBack, startEmpty())
         : diagnosed('the service shares a volume with a service that waits for a restore');
   }
 }

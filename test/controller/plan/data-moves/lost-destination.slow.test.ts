@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
+import { createBackupListings } from '../../../../src/controller/backup-listings.ts';
 import { REMEDIATION_COMMANDS, SKEP } from '../../../../src/model/commands.ts';
 import { parseReplacedVolume, replacedIdOf, replacedKeyOf } from '../../../../src/model/data/replaced-data.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
@@ -9,7 +10,7 @@ import { problemsOf } from '../../../../src/model/problems/collect.ts';
 import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
 import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
 import { runAdvice } from '../../../support/run-advice.ts';
-import { app, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
+import { app, BACKUPS, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
 import { aShop, DATABASE, FILES } from './shop.ts';
 
 /** The destination of a move is lost after the switch, and an operator runs the commands that skep prints. */
@@ -165,6 +166,26 @@ describe('a destination that is destroyed before its first backup', () => {
     expect(request()).toMatchObject({ state: 'Queued', message: expect.stringContaining(setUp) });
     shop.commit('second');
     await shop.until(() => request()?.state === 'Succeeded');
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+  });
+
+  it('is replaced by those files before the older backup if the service was removed and added again', async () => {
+    const shop = await afterSwitch({ ...DATABASE, ...SAVED_FILES });
+    Object.assign(shop.sim.ports, {
+      listings: createBackupListings(Reflect.get(shop.sim.ports, 'stores'), shop.sim.clock),
+    });
+    shop.commit('second', {}, BACKUPS, SAVED_FILES);
+    await shop.wait(20_000);
+    await shop.destroy();
+    await shop.wait(3 * 60_000);
+    shop.commit('second', {}, BACKUPS);
+    const steps = () => problemsOf(shop.status()).find(({ reason }) => reason === 'AwaitingRestore')?.nextSteps ?? [];
+    await shop.until(() => steps().length > 0);
+    expect(steps().slice(0, 2)).toMatchObject([
+      { command: shop.back },
+      { command: SKEP.restore('demo', 'shop_db'), losesData: true },
+    ]);
+    await runAdvice(steps(), shop.back, shop.type);
     expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
   });
 
