@@ -7,7 +7,7 @@ import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { nodeNamed } from '../data/users.ts';
 import { acceptsTasks } from '../drains/placement.ts';
-import { hostnameOfService, type Movable, volatileReasonAmong } from '../moves/may-move.ts';
+import { hostnameOfService, type Movable, servicesSharingVolumes, volatileReasonAmong } from '../moves/may-move.ts';
 import { checkMove } from '../moves/moves.ts';
 import { holdLabelOf, isAvailable, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -127,7 +127,10 @@ function manualMoveAdvice(
       steps: candidates.length > 0 ? [] : [newNodeAdvice(node, held, situation), 'then copy the data to that node'],
     };
   const { moves, problem } = findDestinations(movable, candidates, node, situation);
-  const hasOtherData = items.some(({ name }) => !movable.some(({ localData }) => localData.includes(name)));
+  const moving = movable
+    .flatMap((service) => servicesSharingVolumes(service, swarm))
+    .flatMap(({ localData }) => localData);
+  const hasOtherData = items.some(({ name }) => !moving.includes(name));
   const steps = [
     ...moves
       // No rollout moves the data of a user's server, so the operator plans the downtime of all its moves.

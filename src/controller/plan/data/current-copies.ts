@@ -14,7 +14,7 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { newDataNodeOf } from '../backups/missing-data.ts';
 import type { LiveSituation } from '../situation.ts';
 import { withFacts } from './copy-facts.ts';
-import { followDisks, isGoneFrom } from './follow.ts';
+import { followDisks, followSharers, isGoneFrom } from './follow.ts';
 import { copiesWrittenBy } from './unplaced-writers.ts';
 import {
   discardsData,
@@ -74,7 +74,7 @@ function copiesOf(source: string, services: readonly ServiceView[], situation: L
   const followed = isShared
     ? sharedCopy(source, recorded, holders, situation)
     : isUnplaced
-      ? copiesWrittenBy(owners, source, recorded, situation)
+      ? copiesWrittenBy(owners, source, followSharers(source, recorded, owners, situation), situation)
       : followDisks(source, recorded, placed, situation);
   const copies = followed.flatMap((copy) => {
     const isInUse = isCurrent(copy) && holders.some(({ name }) => copy.users.includes(name));

@@ -13,6 +13,7 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { pinOf } from '../backups/data-nodes.ts';
 import { diskOf, hasDisk } from '../backups/disk-identity.ts';
 import { isStoppedBySkep, newDataNodeOf, planDisk } from '../backups/missing-data.ts';
+import { servicesSharingVolumes } from '../moves/may-move.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { discardsData, futureUsers, hasLocally, itemsOf, nodeNamed } from './users.ts';
@@ -45,6 +46,24 @@ export function followDisks(
     (updated, service) => followService(source, updated, service, holders, situation),
     holders.length > 0 ? copies.map(withoutLoss) : copies,
   );
+}
+
+/**
+ * Updates the recorded copies of a source that only jobs mount, after a move or a return. Those include it if a job also
+ * shares a volume with their services.
+ */
+export function followSharers(
+  source: string,
+  recorded: readonly VolumeCopy[],
+  jobs: readonly ServiceView[],
+  situation: LiveSituation,
+): readonly VolumeCopy[] {
+  const { operation, move } = situation.record.backups ?? {};
+  const copies = withEmptied(source, recorded, situation);
+  if (!(operation?.kind === 'restore' ? operation : move)?.sources.includes(source)) return copies;
+  const sharers = jobs.flatMap((job) => servicesSharingVolumes(job, situation.swarm));
+  const [destination] = sharers.flatMap((service) => newDiskOf(service, situation) ?? []);
+  return destination ? relocated(source, copies, destination, jobs) : copies;
 }
 
 /**

@@ -6,6 +6,7 @@ import { copiesOfSources, isCurrent, type UnverifiedMove, type VolumeCopy } from
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import { type LocalDataItem, MAX_LISTED_ITEMS } from '../../../model/swarm/local-data-item.ts';
+import { isJob } from '../drains/placement.ts';
 import { asideMarkOf } from '../moves/phase-work.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
@@ -54,10 +55,20 @@ export function movesFrom(copy: VolumeCopy, situation: LiveSituation): MovesFrom
   return { unverified: [reopened, ...unverified].sort((a, b) => stopOf(b) - stopOf(a)) };
 }
 
+/**
+ * The volume by which this one's move is followed and verified: itself, unless only jobs mount it. It has then moved
+ * because of a volume that they share with a service.
+ */
+export function leadingVolumeOf(source: string, { swarm: { services } }: LiveSituation): string {
+  const mounts = services.flatMap(({ localData }) => (localData.includes(source) ? localData : []));
+  const isOfService = (volume: string) => services.some((one) => !isJob(one) && one.localData.includes(volume));
+  return [source, ...mounts].find(isOfService) ?? source;
+}
+
 /** As `to` of an unverified move, for a move that has not recorded one yet. */
 function deliveredTo(move: Move, source: string, situation: LiveSituation): string {
   const { from, to, dataOn = to, since, stoppedAt = since } = move;
-  if (wasRestoredAfter(stoppedAt, source, situation)) return '';
+  if (wasRestoredAfter(stoppedAt, leadingVolumeOf(source, situation), situation)) return '';
   return followMove({ at: since, since, tasks: '', to: dataOn }, source, from, situation)[0]?.to ?? '';
 }
 
@@ -131,10 +142,11 @@ const wasRestoredAfter = (time: number, source: string, { record, swarm }: LiveS
 /** The move with the present location of its data. Empty once the services are back on the source with all of it. */
 function followMove(
   followed: FollowedMove,
-  source: string,
+  volume: string,
   from: string,
   situation: LiveSituation,
 ): readonly FollowedMove[] {
+  const source = leadingVolumeOf(volume, situation);
   const { operation, move } = situation.record.backups ?? {};
   const restore = operation?.kind === 'restore' && operation.sources.includes(source) ? operation : undefined;
   if (restore?.data === 'new' && restore.node === from && isReturn(restore.swap, followed.aside?.mark)) return [];

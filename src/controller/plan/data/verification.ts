@@ -18,7 +18,7 @@ import type { Node } from '../nodes.ts';
 import { underReplicatedServices } from '../rollout/pace.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
-import { areFilesGone, type FollowedMove, movesFrom } from './unverified-moves.ts';
+import { areFilesGone, type FollowedMove, leadingVolumeOf, movesFrom } from './unverified-moves.ts';
 import { discardsData, nodeNamed } from './users.ts';
 
 /**
@@ -105,9 +105,10 @@ export function msUntilVerification(situation: LiveSituation): number | null {
 /** Null if no service uses the data any longer. The move then stays unverified. */
 function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: LiveSituation): Verification | null {
   const { swarm, record, infrastructure, desired, now } = situation;
-  const users = swarm.services.filter((service) => !isJob(service) && service.localData.includes(copy.source));
-  const user = users.find((service) => backsUp(userOf(service), copy.source)) ?? users[0];
-  const files = moveSourceOf({ ...copy, unverified: recorded }, record, swarm.services);
+  const source = leadingVolumeOf(copy.source, situation);
+  const users = swarm.services.filter((service) => !isJob(service) && service.localData.includes(source));
+  const user = users.find((service) => backsUp(userOf(service), source)) ?? users[0];
+  const files = moveSourceOf({ ...copy, source, unverified: recorded }, record, swarm.services);
   if (!user || !files) return null;
   const { to } = recorded;
   const destination = nodeNamed(to, situation);

@@ -32,7 +32,7 @@ export function withoutEmptiedVolumes(
   const isAtRisk = (copy: VolumeCopy): boolean =>
     isCurrent(copy) && copy.disk !== undefined && (copy.mark === 'lost' || !liveNodes.includes(copy.disk.node));
   const free = verified.filter(
-    (copy) => isPinnedElsewhere(copy, swarm) && !copiesOfSources(copies, [copy.source]).some(isAtRisk),
+    (copy) => isPinnedElsewhere(copy, swarm, copies) && !copiesOfSources(copies, [copy.source]).some(isAtRisk),
   );
   const machines = infrastructure.machines.map((machine) => {
     // An instance that shuts down has left the swarm, but still has its last listing.
@@ -74,14 +74,19 @@ export function withMoveSources(
 
 /**
  * A service that a restore has stopped is pinned to no node, and that restore may be filling this very volume. A job that
- * skep deploys does not count, because skep pins it to the data before its next run.
+ * skep deploys does not count, because skep pins it to the data before its next run. A volume that only jobs
+ * mount must have its current copy on another node instead.
  */
-function isPinnedElsewhere({ source, disk }: VolumeCopy, { services }: SwarmView): boolean {
+function isPinnedElsewhere(
+  { source, disk }: VolumeCopy,
+  { services }: SwarmView,
+  copies: readonly VolumeCopy[],
+): boolean {
   const pinnedNodes = services
     .filter((service) => service.localData.includes(source) && !(isJob(service) && LABEL.deployed in service.labels))
     .map(pinnedNodeFromConstraints);
   return (
-    pinnedNodes.length > 0 &&
+    (pinnedNodes.length > 0 || copiesOfSources(copies, [source]).some((copy) => isCurrent(copy) && copy.isUnplaced)) &&
     pinnedNodes.every((node) => node !== null && node !== AWAITING_RESTORE && node !== disk?.node)
   );
 }
