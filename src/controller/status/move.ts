@@ -1,6 +1,6 @@
 import { SKEP } from '../../model/commands.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
-import { type Move, servicesInMove } from '../../model/data/move.ts';
+import { isStoppedByMove, type Move, servicesInMove } from '../../model/data/move.ts';
 import { copiesOfSources } from '../../model/data/volumes.ts';
 import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -8,7 +8,6 @@ import { pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
 import { keptSnapshotOf } from '../../model/problems/recovery-steps.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { isStoppedByMove } from '../plan/moves/move.ts';
 import type { StatusInput } from './status-input.ts';
 
 /** How long the status shows a finished move. */

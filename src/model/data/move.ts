@@ -113,3 +113,8 @@ export type MoveOrder =
 /** The digest with which an operator confirms that clients no longer use the address of a rollout's source. */
 export const addressDigestOf = ({ from }: Pick<RolloutMove, 'from'>): string =>
   sha256(`address of ${from}`).slice(0, 12);
+
+export const DOWNTIME_PHASES: readonly Move['phase'][] = ['stop', 'last-copy', 'last-bring', 'start'];
+
+/** Whether the move has stopped the service. Any other update of the service could start it. */
+export const isStoppedByMove = ({ phase }: Move): boolean => phase === 'return' || DOWNTIME_PHASES.includes(phase);

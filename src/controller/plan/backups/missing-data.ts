@@ -1,6 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import { type DataDisk, dataDiskOf, describeMissingDisk } from '../../../model/data/data-disks.ts';
-import { servicesInMove } from '../../../model/data/move.ts';
+import { isStoppedByMove, servicesInMove } from '../../../model/data/move.ts';
 import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
@@ -19,7 +19,6 @@ import { confirmation } from '../confirmation.ts';
 import { hasProtectedData } from '../drains/local-data.ts';
 import { acceptsTasks, isJob } from '../drains/placement.ts';
 import { isLostServer } from '../drains/restored-data.ts';
-import { isStoppedByMove } from '../moves/move.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { pinOf, sharersOf } from './data-nodes.ts';

@@ -1,8 +1,9 @@
 import type { BackupsRecord } from '../../../model/data/backups.ts';
+import { isStoppedByMove } from '../../../model/data/move.ts';
 import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Wait } from '../../../model/plan.ts';
 import type { Step } from '../../../model/step.ts';
-import { cancelMove, isStoppedByMove } from '../moves/move.ts';
+import { cancelMove } from '../moves/move.ts';
 import type { Situation } from '../situation.ts';
 import { planBackups } from './backups.ts';
 

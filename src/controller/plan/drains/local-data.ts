@@ -1,5 +1,6 @@
 import { AWS_CLI, REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import { userOf } from '../../../model/data/data-users.ts';
+import { isStoppedByMove } from '../../../model/data/move.ts';
 import { moveSourceOf } from '../../../model/data/move-source.ts';
 import { normalizeSource } from '../../../model/data/volumes.ts';
 import type { Desired } from '../../../model/desired.ts';
@@ -11,7 +12,6 @@ import { AWAITING_RESTORE, pinnedNodeFromConstraints } from '../../../model/poli
 import type { Step } from '../../../model/step.ts';
 import { isDiscarded, type LocalDataItem } from '../../../model/swarm/local-data-item.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { isStoppedByMove } from '../moves/move.ts';
 import { isJoining, type Node } from '../nodes.ts';
 import type { Situation } from '../situation.ts';
 import { tasksOn } from './placement.ts';

@@ -1,6 +1,6 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
-import type { Move } from '../../../model/data/move.ts';
+import { DOWNTIME_PHASES, type Move } from '../../../model/data/move.ts';
 import type { Placement } from '../../../model/policy/pinned-node.ts';
 import { type MovingService, placementsToFollow, placementsToStop } from './others.ts';
 
@@ -119,11 +119,6 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
 }
 
 const limitNameOf = ({ rollout }: Move): string => (rollout ? 'rollout.maxDowntime' : '--max-downtime');
-
-const DOWNTIME_PHASES: readonly Move['phase'][] = ['stop', 'last-copy', 'last-bring', 'start'];
-
-/** Whether the move has stopped the service. Any other update of the service could start it. */
-export const isStoppedByMove = ({ phase }: Move): boolean => phase === 'return' || DOWNTIME_PHASES.includes(phase);
 
 /** The move with its downtime, once that has ended. Otherwise the same object. */
 export const withDowntime = (move: Move, observation: MoveObservation): Move =>

@@ -1,7 +1,7 @@
 import { fail } from '../../../base/result.ts';
 import type { BackupsRecord } from '../../../model/data/backups.ts';
 import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
-import { lastRequestOf, type Move, type MoveOrder, servicesInMove } from '../../../model/data/move.ts';
+import { isStoppedByMove, lastRequestOf, type Move, type MoveOrder, servicesInMove } from '../../../model/data/move.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
@@ -13,7 +13,7 @@ import type { LiveSituation } from '../situation.ts';
 import { isFinishingWithoutSource, isSourceUnknown, reasonDestinationLost } from './failed-source.ts';
 import { checkImages } from './image-check.ts';
 import { jobsInMove, mayMove, reasonNotAcceptingTasks, volatileReasonAmong } from './may-move.ts';
-import { cancelMove, isStoppedByMove, type MoveObservation, planMove, withDowntime } from './move.ts';
+import { cancelMove, type MoveObservation, planMove, withDowntime } from './move.ts';
 import { machineOf, operationForPhase, standbysFor, workForPhase } from './phase-work.ts';
 import { reasonToStopWaiting, withObservation, withoutPatience } from './unattended.ts';
 

@@ -1,4 +1,4 @@
-import { servicesInMove } from '../../../model/data/move.ts';
+import { isStoppedByMove, servicesInMove } from '../../../model/data/move.ts';
 import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import { storedDiagnosis } from '../../../model/diagnosis.ts';
 import type { Drift } from '../../../model/plan.ts';
@@ -10,7 +10,6 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { describePhase } from '../backups/outcome.ts';
 import { stateNodeNotices } from '../data/state-node.ts';
 import { jobsInMove } from '../moves/may-move.ts';
-import { isStoppedByMove } from '../moves/move.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { withConfirmations } from './checks/confirmations.ts';
 import { imageNoticesOf, lostImageNoticesOf, withLostImages } from './checks/image-gate.ts';

@@ -1,5 +1,5 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
-import { servicesInMove } from '../../../../model/data/move.ts';
+import { isStoppedByMove, servicesInMove } from '../../../../model/data/move.ts';
 import { servicesStoppedBy } from '../../../../model/data/operation.ts';
 import { isDatabase } from '../../../../model/data/plain-files.ts';
 import {
@@ -16,7 +16,6 @@ import { RECOVERY_MS } from '../../../../model/service/failure.ts';
 import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import { servicesOf } from '../../../../model/swarm/stack-services.ts';
 import type { Member, ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
-import { isStoppedByMove } from '../../moves/move.ts';
 import { currentRelease } from '../rollback/releases.ts';
 import { dependencyNamesIn, type StackSituation } from '../stack-plan.ts';
 import { taskCountsOf } from './health.ts';
