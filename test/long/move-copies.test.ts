@@ -7,7 +7,7 @@ import { ON_SERVER } from '../../src/model/commands.ts';
 import type { DataResult } from '../../src/model/data/data-work.ts';
 import { TAG } from '../../src/model/data/snapshot.ts';
 import { isoTime } from '../../src/model/iso-time.ts';
-import { saveSnapshotStep } from '../../src/model/problems/recovery-steps.ts';
+import { saveSnapshotStep } from '../../src/model/problems/save-snapshot.ts';
 import { localDataOf } from '../../src/providers/swarm/list-local-data.ts';
 import { type BackupHarness, PASSWORD, RESTIC_IMAGE, startBackupHarness } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';

@@ -5,7 +5,7 @@ import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterStatus } from '../status/status.ts';
 import { LABEL } from '../swarm/labels.ts';
 import { type ClusterProblem, described } from './cluster-problem.ts';
-import { saveSnapshotStep } from './recovery-steps.ts';
+import { saveSnapshotStep } from './save-snapshot.ts';
 import { hasFailingTasks } from './service-problems.ts';
 
 export type DataNodeInputs = Pick<ClusterStatus, 'notices' | 'volumes' | 'services' | 'stacks' | 'move'>;

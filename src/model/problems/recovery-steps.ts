@@ -1,4 +1,4 @@
-import { ON_SERVER, SKEP } from '../commands.ts';
+import { SKEP } from '../commands.ts';
 import { type BackupsRecord, lastGoodOf, type RecordedSnapshot } from '../data/backups.ts';
 import { servicesInMove } from '../data/move.ts';
 import type { MoveSource } from '../data/move-source.ts';
@@ -6,6 +6,7 @@ import { type Advice, commandStep, losingData, type NextStep } from '../diagnosi
 import { formatUtcTime } from '../iso-time.ts';
 import type { ClusterRecord } from '../record.ts';
 import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
+import { saveSnapshotStep } from './save-snapshot.ts';
 
 /** The choice between the copies of a service's data: its last backup, and the files on the source of a move. */
 
@@ -86,14 +87,6 @@ export function keptSnapshotOf({ move, services }: MoveRecord): string | undefin
   });
   return isSuperseded ? undefined : move.copied?.id;
 }
-
-/** Reads the final snapshot of a move, which `skep restore` cannot use. */
-export const saveSnapshotStep = (condition: string, snapshot: string): NextStep =>
-  commandStep(
-    `${condition} save that snapshot: `,
-    ON_SERVER.saveSnapshot(snapshot),
-    ' (docs/guides/moves.md#recover-the-final-snapshot)',
-  );
 
 /**
  * The steps that precede `recoverySteps`, for the copies that a move has left and that no command can use now.

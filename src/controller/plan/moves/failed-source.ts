@@ -3,7 +3,7 @@ import type { Move } from '../../../model/data/move.ts';
 import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
-import { saveSnapshotStep } from '../../../model/problems/recovery-steps.ts';
+import { saveSnapshotStep } from '../../../model/problems/save-snapshot.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 
