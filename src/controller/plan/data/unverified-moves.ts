@@ -57,12 +57,16 @@ export function movesFrom(copy: VolumeCopy, situation: LiveSituation): MovesFrom
 
 /**
  * The volume by which this one's move is followed and verified: itself, unless only jobs mount it. It has then moved
- * because of a volume that they share with a service.
+ * because of a volume that they share with a service, directly or through other jobs.
  */
 export function leadingVolumeOf(source: string, { swarm: { services } }: LiveSituation): string {
-  const mounts = services.flatMap(({ localData }) => (localData.includes(source) ? localData : []));
-  const isOfService = (volume: string) => services.some((one) => !isJob(one) && one.localData.includes(volume));
-  return [source, ...mounts].find(isOfService) ?? source;
+  const volumes = new Set([source]);
+  for (const volume of volumes) {
+    const users = services.filter(({ localData }) => localData.includes(volume));
+    if (!users.every(isJob)) return volume;
+    for (const other of users.flatMap(({ localData }) => localData)) volumes.add(other);
+  }
+  return source;
 }
 
 /** As `to` of an unverified move, for a move that has not recorded one yet. */
@@ -160,7 +164,8 @@ function followMove(
   const to = hasMovedOn ? move.to : followed.to;
   if (to === from) return [];
   const isElsewhere = nodes.length > 0 && !nodes.includes(to);
-  return [{ ...followed, to: isElsewhere || hasLostVolume(to, source, situation) ? '' : to }];
+  const isLost = hasLostVolume(to, source, situation) || (volume !== source && wasDeleted(to, volume, situation));
+  return [{ ...followed, to: isElsewhere || isLost ? '' : to }];
 }
 
 /** The nodes that have the volume's current data. The record has no copy on a node that discards its data. */
@@ -183,14 +188,18 @@ function completeListingOf(hostname: string, situation: LiveSituation): readonly
   return engine && localData && !hasStaleListing && localData.length < MAX_LISTED_ITEMS ? localData : null;
 }
 
+/** Whether the node no longer lists the volume that a move created there. Docker may have created it again. */
+function wasDeleted(hostname: string, source: string, situation: LiveSituation): boolean {
+  const copy = { source, disk: { node: hostname }, users: [] };
+  const listing = wasReceived(copy, situation) ? completeListingOf(hostname, situation) : null;
+  return listing !== null && !listing.some(({ name, isReceived }) => isReceived && name === source);
+}
+
 /** Whether a service would start, or has started, on an empty volume on this node. */
 function hasLostVolume(hostname: string, source: string, situation: LiveSituation): boolean {
   const copy = copiesOfSources(currentCopies(situation), [source]).find(({ disk }) => disk?.node === hostname);
   if (copy?.mark === 'lost') return copy.isGivenUp === true;
-  if (copy) {
-    const listing = wasReceived(copy, situation) ? completeListingOf(hostname, situation) : null;
-    return listing !== null && !listing.some(({ name, isReceived }) => isReceived && name === source);
-  }
+  if (copy) return wasDeleted(hostname, source, situation);
   const node = nodeNamed(hostname, situation);
   return node !== undefined && !discardsData(node) && isGoneFrom(node, { source, users: [] });
 }

@@ -113,7 +113,12 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
   const { to } = recorded;
   const destination = nodeNamed(to, situation);
   const isGone = isDestroyed(to, infrastructure, record.spec) && !destination?.machine.engine;
-  const loss = files.isDiverged ? describeDivergence(user.name, files) : isGone && `${to} no longer exists`;
+  // A job's own volume may have been deleted, while the service still has its data.
+  const job =
+    source !== copy.source &&
+    files.restoredFrom === undefined &&
+    swarm.services.find(({ localData }) => localData.includes(copy.source));
+  const loss = files.isDiverged ? describeDivergence((job || user).name, files) : isGone && `${to} no longer exists`;
   const group = servicesSharingVolumes(user, swarm).filter((service) => !isJob(service) && service.replicas !== 0);
   const lasting = lastingServicesOf(group);
   const tasks = taskDigestOf(lasting, destination, situation);

@@ -17,9 +17,10 @@ const SCHEDULED = labelled(
 );
 
 /** An operator has just run the `skep move` that the hold of a rollout prints. */
-async function afterMove(settings: object = SCHEDULED) {
+async function afterMove(settings: object = SCHEDULED, others: object = {}) {
   const volumes = [mount('rows', '/rows', { read_only: true }), mount('out', '/out')];
-  const shop = await aShop({ db: app('rows', labelled(FILES)), dump: { image: 'app:1', volumes, ...settings } }, 1);
+  const dump = { image: 'app:1', volumes, ...settings };
+  const shop = await aShop({ db: app('rows', labelled(FILES)), dump, ...others }, 1);
   const { worlds, cluster, clock, acts } = shop.sim;
   const world = () => worlds.read(cluster) ?? expect.fail('the cluster is gone');
   /** The nodes on which the job wrote what `shop_out` has on this node. */
@@ -61,6 +62,26 @@ describe('a volume that only a job mounts', () => {
     const shop = await afterMove(labelled(LABELS, { mode: 'replicated-job' }));
     await shop.untilReady();
     expect([shop.machines().includes(shop.from), shop.writersIn(shop.to)]).toEqual([false, [shop.from]]);
+  });
+
+  it('does not hold the source either if only another job connects it to the service', async () => {
+    const volumes = [mount('out', '/out', { read_only: true }), mount('archive', '/archive')];
+    const shop = await afterMove(SCHEDULED, { archive: { image: 'app:1', volumes, ...SCHEDULED } });
+    await shop.wait(8 * MINUTE);
+    expect(shop.machines()).not.toContain(shop.from);
+  });
+
+  it('fails the verification if it is deleted on the destination, and returns with the service', async () => {
+    const shop = await afterMove();
+    await shop.wait(6_000);
+    expect(await shop.sim.acts.removeVolume(shop.sim.cluster, shop.to as MachineId, 'shop_out')).toMatchObject({
+      ok: true,
+    });
+    await shop.wait(8 * MINUTE);
+    const { why, nextSteps = [] } = shop.status().holds.find(({ machine }) => machine === shop.from) ?? {};
+    expect(why).toMatch(/writes of shop_dump .* either choice loses writes/);
+    await runAdvice(nextSteps, SKEP.returnToSource('demo', 'shop_db', shop.from), shop.type);
+    expect(shop.writersIn(shop.from)).toContain(shop.from);
   });
 
   it.each(['destroyed', 'working'])(
