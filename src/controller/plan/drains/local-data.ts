@@ -14,7 +14,7 @@ import { isDiscarded, type LocalDataItem } from '../../../model/swarm/local-data
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isJoining, type Node } from '../nodes.ts';
 import type { Situation } from '../situation.ts';
-import { tasksOn } from './placement.ts';
+import { isJob, tasksOn } from './placement.ts';
 
 /**
  * A local volume stays on its machine, and a task that moves starts with an empty one. skep therefore never removes a
@@ -86,12 +86,13 @@ export function localDataAdvice(
   const or = ofInstance ? 'or ' : '';
   const withoutMove = protectedData.length > 0 ? 'copy the data to another node' : 'the node responds again';
   const waysToDiscard = discards.length > 0 ? discards : [`${DELETION}remove its machine manually`];
+  const offersOnlyNode = moves.length > 0 && intent === 'replace';
   return clearedBy(
     ofInstance,
     ...(moves.length > 0 ? prefixed(or, safestFirst(...moves)) : [or + withoutMove]),
     intent === 'remove' && 'or restore the previous node count',
-    ...(hasLiveDataBesideLeftovers(protectedData, member, swarm) ? [] : waysToDiscard)
-      .slice(0, moves.length > 0 && intent === 'replace' ? 1 : undefined)
+    ...(hasLiveDataBesideLeftovers(protectedData, member, swarm, offersOnlyNode) ? [] : waysToDiscard)
+      .slice(0, offersOnlyNode ? 1 : undefined)
       .map(losingData),
   );
 }
@@ -138,11 +139,13 @@ function instanceRemedy({ id, engine, instance, leaving }: Machine): Advice {
  * Whether a ready node has both data that no service uses there, and the data of a running service. A step that discards
  * the node would read as the answer to the first, and delete the second. A service that Docker has restarted elsewhere, on
  * an empty volume, has both in one.
+ * @param countsIdle the data of a job or a stopped service also counts as unused, because no step discards only that data
  */
 function hasLiveDataBesideLeftovers(
   data: readonly ServiceData[],
   member: Member | null,
   swarm: Pick<SwarmView, 'services' | 'tasks'> | null,
+  countsIdle: boolean,
 ): boolean {
   if (member?.state !== 'ready' || !swarm) return false;
   const isLeftover = ({ service }: ServiceData) => service === undefined || runsOnlyElsewhere(service, member, swarm);
@@ -150,8 +153,16 @@ function hasLiveDataBesideLeftovers(
     swarm.services.some(
       ({ displaced }) => displaced?.from.includes(member.hostname) && displaced.volumes.includes(name),
     );
-  return data.some(isDisplaced) || (data.some(isLeftover) && !data.every(isLeftover));
+  const isOfIdle = ({ service }: ServiceData) => swarm.services.some((view) => view.name === service && isIdle(view));
+  const isMixed = (isUnused: (item: ServiceData) => boolean) => data.some(isUnused) && !data.every(isUnused);
+  return (
+    data.some(isDisplaced) ||
+    isMixed(isLeftover) ||
+    (countsIdle && isMixed((item) => isLeftover(item) || isOfIdle(item)))
+  );
 }
+
+const isIdle = (service: ServiceView): boolean => isJob(service) || service.replicas === 0;
 
 /** Whether none of the named service's running tasks is on this member. Without any, whether it is pinned to another node. */
 function runsOnlyElsewhere(
@@ -245,7 +256,11 @@ function protectedDataOf(items: readonly LocalDataItem[], services: readonly Ser
     const sourcesOf = ({ localData, pluginData = [] }: ServiceView) =>
       [...localData, ...pluginData].filter((data) => matchesMountName(item.name, data));
     const users = services.filter((service) => sourcesOf(service).length > 0);
-    const protectedUser = users.find((service) => sourcesOf(service).some((data) => isProtectedSource(service, data)));
+    const protectedUsers = users.filter((service) =>
+      sourcesOf(service).some((data) => isProtectedSource(service, data)),
+    );
+    // A database's volume must not read as that of its backup job.
+    const protectedUser = protectedUsers.find((service) => !isIdle(service)) ?? protectedUsers[0];
     return protectedUser ? [{ ...item, service: protectedUser.name }] : users.length > 0 ? [] : [item];
   });
 }

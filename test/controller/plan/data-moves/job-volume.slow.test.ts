@@ -112,3 +112,23 @@ describe('a volume that only a job mounts', () => {
     expect(shop.status().volumes?.filter(({ moveSource }) => moveSource)).toEqual([]);
   });
 });
+
+describe('the hold of a node whose rollout is blocked by the volume of', () => {
+  const db = app('rows', labelled(FILES));
+  const dump = { image: 'app:1', volumes: [mount('rows', '/rows'), mount('out', '/out')], ...SCHEDULED };
+
+  it.each([
+    ['a job', dump, dump],
+    ['a stopped service', app('out', labelled(LABELS)), app('out', labelled(LABELS, { replicas: 0 }))],
+  ])('%s has no step that discards the live data beside it', async (_, before, after) => {
+    const shop = await aShop({ backup: before, db }, 1);
+    shop.commit('first', {}, {}, { backup: after, db });
+    const end = shop.sim.clock.now() + 4 * MINUTE;
+    await shop.until(() => shop.sim.clock.now() >= end);
+    shop.commit('second', {}, {}, { backup: after, db });
+    const [hold] = await shop.untilHeld();
+    expect(hold?.why).toContain('no replicated service on the node uses shop_out');
+    expect(hold?.why).toContain('shop_rows of service shop_db');
+    expect(hold?.nextSteps?.filter(({ losesData }) => losesData)).toEqual([]);
+  });
+});
