@@ -1,12 +1,17 @@
 import { userOf } from '../../../model/data/data-users.ts';
 import { copiesOfSources, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { pinOf } from '../../../model/policy/pin.ts';
-import { pinnedNodeFromConstraints, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
+import {
+  lacksPinConstraint,
+  pinnedNodeFromConstraints,
+  pinnedNodeFromLabels,
+} from '../../../model/policy/pinned-node.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
-import { jobsInMove } from '../moves/may-move.ts';
+import { jobsInMove, servicesSharingVolumes } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
+import { nodeNamed } from './users.ts';
 
 /**
  * Any update runs a one-shot job again, so moves and restores do not update the jobs that share a volume. A job follows the
@@ -26,17 +31,34 @@ export function isJobLeftBehind(service: ServiceView, situation: LiveSituation):
   return locations.some((nodes) => nodes.length > 0 && !nodes.includes(node));
 }
 
-/** Whether the run of such a job waits for that node. The node may be lost, so the run may never start or end. */
+/**
+ * Whether the job has no pin, although a rollout's new node or the source of a move would give it an empty volume. A job
+ * that was deployed while only one node could run it has none.
+ */
+export function isJobAdrift(service: ServiceView, situation: LiveSituation): boolean {
+  const { swarm, record } = situation;
+  if (!isJob(service) || pinnedNodeFromConstraints(service) !== null || pinOf(service.labels).length > 0) return false;
+  const surgeFor = record.rollout?.surgeFor;
+  const isMoving = copiesOfSources(currentCopies(situation), service.localData).some(
+    ({ mark, disk }) => mark === 'emptied' || (surgeFor && nodeNamed(disk?.node, situation)?.machine.id === surgeFor),
+  );
+  return isMoving && servicesSharingVolumes(service, swarm).some((sharer) => !lacksPinConstraint(sharer));
+}
+
+/** Whether the run of a job that is left behind waits for its pinned node. The node may be lost, so the run may never start or end. */
 export const isJobStranded = (service: ServiceView, situation: LiveSituation): boolean =>
   isJobLeftBehind(service, situation) &&
   situation.swarm.tasks.some((task) => task.serviceId === service.id && task.nodeId === null && occupiesNode(task));
 
 /**
  * Whether a scheduled job must not start, because it would write to data that a move is about to replace, or has
- * replaced. Jobs still run during the first round of a move, which may take hours.
+ * replaced, or to an empty volume. Jobs still run during the first round of a move, which may take hours.
  */
 export function mustJobWait(service: ServiceView, situation: LiveSituation): boolean {
   const { move } = situation.record.backups ?? {};
   const isCatchingUp = move !== undefined && move.phase !== 'over' && move.rounds > 0;
-  return (isCatchingUp && jobsInMove(move, situation.swarm).includes(service)) || isJobLeftBehind(service, situation);
+  if (isCatchingUp && jobsInMove(move, situation.swarm).includes(service)) return true;
+  // A rollout moves only groups whose jobs can be pinned. Any other job might wait forever.
+  const isRollingOut = situation.record.rollout?.surgeFor !== undefined;
+  return isJobLeftBehind(service, situation) || (isRollingOut && isJobAdrift(service, situation));
 }

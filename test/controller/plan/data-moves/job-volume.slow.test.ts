@@ -132,3 +132,25 @@ describe('the hold of a node whose rollout is blocked by the volume of', () => {
     expect(hold?.nextSteps?.filter(({ losesData }) => losesData)).toEqual([]);
   });
 });
+
+describe('a scheduled job that has no pin, because it was deployed on the only node', () => {
+  it('runs neither on the empty volume of the new node, nor on the emptied one of the source', async () => {
+    const job = labelled({ 'skep.schedule': '* * * * *' }, { replicas: 0, restart_policy: { condition: 'none' } });
+    const shop = await aShop({ db: app('rows', labelled({ 'skep.backup': 'files' })), cron: app('rows', job) });
+    const world = () => shop.sim.worlds.read(shop.sim.cluster) ?? expect.fail('the cluster is gone');
+    const writes = () =>
+      world().machines.flatMap((machine) => Object.keys(writesIn(world(), machine, sourceOn(machine, 'shop_rows'))));
+    const written = new Set<string>();
+    shop.commit('second');
+    await shop.until(() => {
+      for (const key of writes()) written.add(key);
+      return !shop.machines().includes(shop.first[0] ?? '');
+    });
+    await shop.untilReady();
+    expect(writes()).toEqual([...written]);
+    expect([shop.seen.machines.size, [...shop.seen.holds]]).toEqual([2, []]);
+    expect(world().swarms[0]?.services.find(({ name }) => name === 'shop_cron')?.constraints).toEqual([
+      `node.hostname==${shop.machines()[0]}`,
+    ]);
+  });
+});

@@ -1,7 +1,7 @@
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { lacksPinConstraint } from '../../../../model/policy/pinned-node.ts';
 import { changeOf } from '../../data/change.ts';
-import { isJobLeftBehind, isJobStranded } from '../../data/jobs-on-data.ts';
+import { isJobAdrift, isJobLeftBehind, isJobStranded } from '../../data/jobs-on-data.ts';
 import { placementOf } from '../../data/placement.ts';
 import { isJob } from '../../drains/placement.ts';
 import type { StackSituation } from '../stack-plan.ts';
@@ -12,8 +12,8 @@ import { isCleanedUp } from './progress.ts';
  * - A running service with `skep.data: home` that lacks its pin constraint. Docker chooses its first node, so the pin
  *   can only be added once it runs. The constraint may also have been removed since.
  * - A service that shares such a volume, but only while a deployment of the stack is unfinished.
- * - Between its runs, a scheduled job that needs a pin for either reason, or whose data has left its pinned node. A run
- *   that only waits for that node does not count.
+ * - Between its runs, a scheduled job that needs a pin for either reason or because its data moves, or whose data has
+ *   left its pinned node. A run that only waits for that node does not count.
  */
 export function servicesAwaitingPin(stack: StackSituation): readonly string[] {
   const { observed, desired, liveServices, situation } = stack;
@@ -28,7 +28,7 @@ export function servicesAwaitingPin(stack: StackSituation): readonly string[] {
     if (isScheduled(service.labels))
       return isJobLeftBehind(service, situation)
         ? !service.deployment?.run?.open || isJobStranded(service, situation)
-        : needsPin && service.deployment?.run?.open === 0;
+        : (needsPin || isJobAdrift(service, situation)) && service.deployment?.run?.open === 0;
     return (
       needsPin &&
       !isJob(service) &&
