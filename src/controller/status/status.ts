@@ -23,6 +23,7 @@ import { changeOf } from './change.ts';
 import { httpChecksOf, stoppedSiteNotices } from './check-verdicts.ts';
 import { conditionsOf, messagesOf } from './conditions.ts';
 import { deploymentsOf } from './deployments.ts';
+import { divergedMoveNotices } from './diverged-moves.ts';
 import { recentActionsOf } from './done.ts';
 import { alertSettingsOf, withDowntime } from './downtime.ts';
 import { withDriftStarts } from './drift-starts.ts';
@@ -83,6 +84,7 @@ function statusFileOf(input: StatusInput): StatusFile {
       observed.infrastructure.ok && record ? { infrastructure: observed.infrastructure.value, record } : undefined,
     ),
     ...anonymousVolumeNotices(observed, backups),
+    ...divergedMoveNotices(input),
     ...jobNotices(observed.cluster, jobs),
     ...lostImageNotices(input),
     ...stoppedSiteNotices(input),

@@ -139,6 +139,7 @@ const NOTICE_ROWS = {
   LeftDisk: { ...ADVICE, title: 'Leftover disks' },
   NoHome: { ...ADVICE, title: 'Services not pinned to their data' },
   VolumeLeft: { ...ERROR, title: 'Volume left behind' },
+  MoveDiverged: { ...ADVICE, title: 'The source of a move has writes that its service lacks' },
   TwoWriters: { ...ERROR, title: 'Two database servers use one data directory' },
   VolumeSplit: { ...WARNING, title: 'A volume has separate data on several nodes' },
   HostAside: { ...ADVICE, title: 'Excluded hosts' },

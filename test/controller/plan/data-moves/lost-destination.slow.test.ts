@@ -99,6 +99,7 @@ describe('a destination that is destroyed before its first backup', () => {
     const { why, nextSteps = [] } = shop.hold() ?? {};
     expect(why).toMatch(/has the writes of shop_db up to .* restored data of .* either choice loses writes/);
     expect(nextSteps).toMatchObject([{ command: shop.back, losesData: true }, { losesData: true }]);
+    expect(shop.status().notices ?? []).not.toContainEqual(expect.objectContaining({ kind: 'MoveDiverged' }));
 
     await runAdvice(nextSteps, SKEP.removeReplaced('demo', nextSteps[1]?.command?.split(' ')[3] ?? ''), shop.type);
     await shop.untilReady();
