@@ -153,4 +153,14 @@ describe('a scheduled job that has no pin, because it was deployed on the only n
       `node.hostname==${shop.machines()[0]}`,
     ]);
   });
+
+  it('is pinned although the swarm lists no run of it, as after each release', async () => {
+    const job = labelled({ 'skep.schedule': '0 3 * * *' }, { replicas: 0, restart_policy: { condition: 'none' } });
+    const shop = await aShop({ db: app('rows', labelled({ 'skep.backup': 'files' })), cron: app('rows', job) });
+    shop.commit('second');
+    await shop.until(() => shop.machines().length === 2);
+    await shop.untilPhase('copy');
+    const { services = [] } = shop.sim.worlds.read(shop.sim.cluster)?.swarms[0] ?? {};
+    expect(services.find(({ name }) => name === 'shop_cron')?.constraints).toEqual([`node.hostname==${shop.first[0]}`]);
+  });
 });

@@ -25,10 +25,12 @@ export function servicesAwaitingPin(stack: StackSituation): readonly string[] {
     if (!service) return false;
     const needsPin = data !== undefined && lacksPinConstraint(service) && (data.hasHome || (hasHome && isDeploying));
     // A deployment would interrupt a running job, and run a one-shot job again.
-    if (isScheduled(service.labels))
-      return isJobLeftBehind(service, situation)
-        ? !service.deployment?.run?.open || isJobStranded(service, situation)
-        : (needsPin || isJobAdrift(service, situation)) && service.deployment?.run?.open === 0;
+    if (isScheduled(service.labels)) {
+      // The swarm lists no run before the first one, or after a release.
+      const open = service.deployment?.run?.open;
+      if (isJobLeftBehind(service, situation)) return !open || isJobStranded(service, situation);
+      return isJobAdrift(service, situation) ? !open : needsPin && open === 0;
+    }
     return (
       needsPin &&
       !isJob(service) &&
