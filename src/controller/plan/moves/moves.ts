@@ -6,7 +6,7 @@ import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts'
 import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
-import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -279,6 +279,7 @@ function observeMove(move: Move, situation: LiveSituation, result: MoveObservati
     obstacle:
       reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ??
       newVolumeUser(move, swarm) ??
+      newVolume(move, movingServices) ??
       runningJob(move, swarm) ??
       volatileReasonAmong(movingServices),
   };
@@ -294,6 +295,15 @@ function newVolumeUser(move: Move, { services }: SwarmView): string | null {
   return volumeUser
     ? `${volumeUser.name} started using a volume of ${move.service} during the move; repeat the move to take both services`
     : null;
+}
+
+/** Why the move must not continue, if a release has given one of its services data that would stay behind. Otherwise null. */
+function newVolume({ sources }: Move, services: readonly ServiceView[]): string | null {
+  for (const { name, localData } of services) {
+    const added = localData.find((source) => !sources.includes(source));
+    if (added) return `${name} started using ${added} during the move; repeat the move to take that data too`;
+  }
+  return null;
 }
 
 /**

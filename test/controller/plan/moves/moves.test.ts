@@ -321,6 +321,17 @@ describe('a move', () => {
     ]);
   });
 
+  it('is canceled when its service gets another volume, which would stay behind', async () => {
+    const { sim, w1, w2, ask, until, service } = await aDatabase();
+    ask(w2);
+    await until('bring');
+    await sim.worlds.change(sim.cluster, 'set-swarm', new AbortController().signal, ({ world }) => {
+      for (const db of world?.swarms[0]?.services ?? []) Object.assign(db, { localData: ['pg', 'wal'] });
+    });
+    expect(await until('over')).toMatchObject({ why: expect.stringContaining('db started using wal during the move') });
+    expect(await service()).toMatchObject({ replicas: 1, constraints: [`node.hostname==${w1}`] });
+  });
+
   it("sets aside the destination's own data when it is canceled, so that no later move builds on it", async () => {
     const { sim, w1, w2, ask, until } = await aDatabase();
     const constraints = [`node.hostname==${w2}`];
