@@ -16,6 +16,8 @@ export const moveSchema = z.object({
   others: z.exactOptional(z.record(z.string(), z.int())),
   /** True if the destination had no volumes with these names, so whatever the move leaves there can be deleted. */
   isFresh: z.exactOptional(z.literal(true)),
+  /** The volumes that the destination has listed with the label of a move. See `wasReceived` of a copy. */
+  received: z.exactOptional(z.array(z.string()).readonly()),
   /** True if the service was not pinned to a node before the move. */
   wasUnpinned: z.exactOptional(z.literal(true)),
   /** When the move was requested, in ms since the epoch. */

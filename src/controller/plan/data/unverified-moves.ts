@@ -179,8 +179,11 @@ function dataNodesOf(source: string, situation: LiveSituation): readonly string[
 }
 
 /** See `wasReceived` of a copy. The up-to-date copies do not carry it. */
-export const wasReceived = ({ source, disk }: VolumeCopy, { copies }: LiveSituation): boolean =>
-  copiesOfSources(copies, [source]).some((copy) => copy.wasReceived && copy.disk?.node === disk?.node);
+export function wasReceived({ source, disk }: VolumeCopy, { copies, record }: LiveSituation): boolean {
+  const move = record.backups?.move;
+  if (move?.phase === 'aside' && move.to === disk?.node && move.received?.includes(source)) return true;
+  return copiesOfSources(copies, [source]).some((copy) => copy.wasReceived && copy.disk?.node === disk?.node);
+}
 
 /** The node's listing, if it proves that the node has nothing else. One that is missing, stale or cut off does not. */
 function completeListingOf(hostname: string, situation: LiveSituation): readonly LocalDataItem[] | null {

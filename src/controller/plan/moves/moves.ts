@@ -51,7 +51,7 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
   const { work } = record.backups ?? {};
   const move = record.backups?.move && withoutEmptied(record.backups.move);
   if (move && isMoveInProgress(move)) {
-    const observed = withObservation(move, situation);
+    const observed = withReceived(withObservation(move, situation), situation);
     const updatedMove = desired.spec.spec.backups
       ? applyLimits(applyOrder(applyCancellation(observed, record.intents, now), order, now), situation)
       : cancelMove(observed, now, 'spec.backups was removed from the cluster spec');
@@ -73,6 +73,16 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
   return request
     ? { steps: [], nextRecord: { move: startMove(request, situation) }, requeueAfterMs: REQUEUE_MS }
     : null;
+}
+
+/** The move with the labelled volumes that its destination lists, so that their deletion before the switch is noticed. */
+function withReceived(move: Move, { nodes }: LiveSituation): Move {
+  const { to, sources, received = [] } = move;
+  const items = nodes.find(({ member }) => member?.hostname === to)?.machine.localData ?? [];
+  const added = items.filter(
+    ({ name, isReceived }) => isReceived && sources.includes(name) && !received.includes(name),
+  );
+  return added.length > 0 ? { ...move, received: [...received, ...added.map(({ name }) => name)] } : move;
 }
 
 /**

@@ -499,6 +499,16 @@ describe('the hold of a failed verification whose source is down', () => {
 });
 
 describe('a volume that is deleted on the destination, and that Docker creates again before the next listing', () => {
+  it('fails the verification also if that happens just before the switch', async () => {
+    const shop = await aShop(DATABASE, 1);
+    const { acts, cluster, worlds } = shop.sim;
+    shop.commit('second');
+    await shop.untilPhase('start');
+    await acts.removeVolume(cluster, worlds.read(cluster)?.record?.backups?.move?.to as MachineId, 'shop_rows');
+    const [hold] = await shop.untilHeld();
+    expect(hold?.why).toContain('either choice loses writes');
+  });
+
   it('fails the verification, and is replaced by the files on the source', async () => {
     const shop = await afterSwitch();
     const { acts, cluster, clock } = shop.sim;
