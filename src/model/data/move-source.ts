@@ -2,6 +2,7 @@ import { pinnedNodeFromConstraints } from '../policy/pinned-node.ts';
 import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterRecord } from '../record.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
+import { userOf } from './data-users.ts';
 import { recordedCopies } from './legacy-volumes.ts';
 import { type Move, servicesInMove } from './move.ts';
 import type { ReplacedBy } from './replaced-data.ts';
@@ -44,10 +45,18 @@ export function moveThatLeftInPlace(
   services: readonly ServiceView[],
 ): Move | undefined {
   const move = failedAsideOf(copy, record);
-  if (!move || !services.some(({ name }) => name === move.service)) return undefined;
-  const moved = services.filter(({ name }) => servicesInMove(move).includes(name));
-  return moved.every((service) => pinnedNodeFromConstraints(service) === move.to) ? move : undefined;
+  if (!move) return undefined;
+  const moved = servicesAfter(move, services);
+  return moved.length > 0 && moved.every((service) => pinnedNodeFromConstraints(service) === move.to)
+    ? move
+    : undefined;
 }
+
+/** The services of the move. If its first one was removed or renamed, those that now mount its volumes, without jobs. */
+export const servicesAfter = (move: Move, services: readonly ServiceView[]): readonly ServiceView[] =>
+  services.some(({ name }) => name === move.service)
+    ? services.filter(({ name }) => servicesInMove(move).includes(name))
+    : services.filter((view) => !userOf(view).isJob && view.localData.some((source) => move.sources.includes(source)));
 
 /**
  * Whether a return to these files replaces the copy, which is on their node. It leaves out a volume that another move has

@@ -1,7 +1,7 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
-import { type Move, servicesInMove } from '../../../model/data/move.ts';
-import { isReturnedWith, moveSourceOf, moveThatLeftInPlace } from '../../../model/data/move-source.ts';
+import type { Move } from '../../../model/data/move.ts';
+import { isReturnedWith, moveSourceOf, moveThatLeftInPlace, servicesAfter } from '../../../model/data/move-source.ts';
 import type { RestoreOperation } from '../../../model/data/operation.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
 import type { VolumeCopy } from '../../../model/data/volumes.ts';
@@ -53,7 +53,7 @@ export function planReturn(
  * have moved only some of the files.
  */
 export function moveAwaitedByReturn(situation: LiveSituation): Move | undefined {
-  const { record, copies } = situation;
+  const { record, copies, swarm } = situation;
   const returns = pendingRequests(record).filter(({ ref, intent }) => ref.kind === 'Undo' && intent.to);
   if (returns.length === 0) return undefined;
   return movesThatLeftInPlace(copies, situation).find(
@@ -61,7 +61,9 @@ export function moveAwaitedByReturn(situation: LiveSituation): Move | undefined 
       reachableNode(move.from, situation) !== null &&
       returns.some(
         ({ ref, intent, service }) =>
-          intent.to === move.from && ref.at > move.since && servicesInMove(move).includes(service),
+          intent.to === move.from &&
+          ref.at > move.since &&
+          servicesAfter(move, swarm.services).some(({ name }) => name === service),
       ),
   );
 }

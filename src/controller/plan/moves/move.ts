@@ -86,7 +86,11 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
   const move = withDowntime(previous, observation);
   const planOf = (next: Move, placement: Placement | null = null): ServiceMovePlan => ({ next, placement });
   if (move.phase === 'over') return planOf(move);
-  if (service === null) return planOf(enterPhase(move, 'over', now, { why: 'the service was removed' }));
+  if (service === null) {
+    if (move.phase !== 'aside') return planOf(enterPhase(move, 'over', now, { why: 'the service was removed' }));
+    // The data has moved, and a sharer or a renamed service may be running on it.
+    return planOf(observation.result ? afterCleanup(move, observation.result, now) : move);
+  }
   // An operator may have pinned the service to the destination by hand, without its data.
   const isSwitchedOver = service.home === move.to && move.isWhole === true;
   // The phase `aside` can be repeated days later, when the service may have been scaled down on purpose.
@@ -162,6 +166,9 @@ function enterPhase(
   const finalCopyCount = phase === 'last-copy' && { finalCopies: (move.finalCopies ?? 0) + 1 };
   return { ...move, phase, since: now, failures: 0, ...finalCopyCount, ...overrides };
 }
+
+const afterCleanup = (move: Move, { problem }: DataResult, now: number): Move =>
+  enterPhase(move, 'over', now, problem === null ? {} : { trouble: problem });
 
 /** The move without `isWhole`, its record that the destination has a complete copy. */
 const withoutCopy = ({ isWhole: _, ...move }: Move): Move => move;
@@ -287,7 +294,7 @@ function planPhase(
       const timeoutMs =
         move.rollout && phase === 'aside' ? Math.min(ROLLOUT_START_TIMEOUT_MS, move.limitMs) : START_TIMEOUT_MS;
       if (!isUp && now - move.since < timeoutMs) return unchanged;
-      return transitionTo('over', result.problem === null ? {} : { trouble: result.problem });
+      return { next: afterCleanup(move, result, now), placement: null };
     }
     case 'over':
       return unchanged;

@@ -32,10 +32,10 @@ export const placementsToStop = ({ from }: Move, { others }: Pick<MovingGroup, '
  * back.
  */
 export const placementsToFollow = (
-  { from, to, isWhole, others: recordedReplicas = {} }: Move,
+  { from, to, isWhole, why, others: recordedReplicas = {} }: Move,
   { service, others }: MovingGroup,
 ): Placements => {
-  const dataNode = isWhole && service?.home === to ? to : from;
+  const dataNode = isWhole && (service ? service.home === to : why === undefined) ? to : from;
   return collectPlacements(others, (follower, name) => {
     if (follower.home === null) return { home: dataNode };
     return follower.home === NOWHERE ? { home: dataNode, replicas: recordedReplicas[name] ?? 1 } : null;

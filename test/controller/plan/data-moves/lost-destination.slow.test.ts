@@ -18,8 +18,11 @@ import { aShop, DATABASE, FILES } from './shop.ts';
 const UNSAVED = { db: postgres('rows', labelled({ ...HOME, 'skep.backup': 'none' })) };
 const SAVED_FILES = { files: app('other', labelled(FILES)) };
 
-/** A rollout has just moved `shop_rows`. */
-async function afterSwitch(services: object = DATABASE, workers = 1, failsAside = false) {
+/**
+ * A rollout has just moved `shop_rows`.
+ * @param release the services of a release that follows the switch at once, the database first
+ */
+async function afterSwitch(services: object = DATABASE, workers = 1, failsAside = false, release?: object) {
   const shop = await aShop(services, workers);
   const { sim } = shop;
   const world = () => sim.worlds.read(sim.cluster) ?? expect.fail('the cluster is gone');
@@ -32,11 +35,13 @@ async function afterSwitch(services: object = DATABASE, workers = 1, failsAside 
   if (failsAside) {
     await shop.untilPhase('start');
     await sim.acts.refuseDataWork(sim.cluster, move()?.from as MachineId);
+    if (release) shop.commit('second', {}, {}, release);
   }
   await shop.until(() => move()?.phase === 'over' && move()?.sources.includes('shop_rows'));
   const { from = '', to = '', stoppedAt = 0 } = move() ?? {};
   const cli = await createCliBeside(sim, { answer: 'yes' });
   const type = async (line: string) => expect(await cli.run(...line.split(' ').slice(1)), said(cli)).toBe(0);
+  const service = `shop_${Object.keys(release ?? DATABASE)[0]}`;
   async function wait(ms: number): Promise<void> {
     const end = sim.clock.now() + ms;
     await shop.until(() => sim.clock.now() >= end);
@@ -50,7 +55,7 @@ async function afterSwitch(services: object = DATABASE, workers = 1, failsAside 
     hold: () => shop.status().holds.find(({ machine }) => machine === from),
     async untilDown() {
       const problem = () =>
-        problemsOf(shop.status()).find(({ awaitsDataNode, subject }) => awaitsDataNode && subject?.name === 'shop_db');
+        problemsOf(shop.status()).find(({ awaitsDataNode, subject }) => awaitsDataNode && subject?.name === service);
       await shop.until(problem);
       return problem()?.nextSteps ?? [];
     },
@@ -227,6 +232,16 @@ describe('a destination that is destroyed after the source has failed to set its
     await shop.type(SKEP.retry('demo', 'rollout'));
     await shop.untilReady();
     expect(shop.machines().map((node) => shop.writesOn(node))).toContainEqual(expect.objectContaining(shop.delivered));
+  });
+
+  it('is replaced by those files although the service was renamed during that step', async () => {
+    const shop = await afterSwitch(DATABASE, 1, true, { pg: postgres('rows') });
+    await shop.destroy();
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId, false);
+    const steps = await shop.untilDown();
+    await runAdvice(steps.slice(0, 1), SKEP.returnToSource('demo', 'shop_pg', shop.from), shop.type);
+    expect(Object.keys(shop.delivered)).toHaveLength(1);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
   });
 
   it('is still replaced by those files after the request of another move', async () => {
