@@ -53,7 +53,7 @@ export function moveThatLeftInPlace(
 }
 
 /** The services of the move. If its first one was removed or renamed, those that now mount its volumes, without jobs. */
-export const servicesAfter = (move: Move, services: readonly ServiceView[]): readonly ServiceView[] =>
+const servicesAfter = (move: Move, services: readonly ServiceView[]): readonly ServiceView[] =>
   services.some(({ name }) => name === move.service)
     ? services.filter(({ name }) => servicesInMove(move).includes(name))
     : services.filter((view) => !userOf(view).isJob && view.localData.some((source) => move.sources.includes(source)));

@@ -1,10 +1,11 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { Move } from '../../../model/data/move.ts';
-import { isReturnedWith, moveSourceOf, moveThatLeftInPlace, servicesAfter } from '../../../model/data/move-source.ts';
+import { isReturnedWith, moveSourceOf, moveThatLeftInPlace } from '../../../model/data/move-source.ts';
 import type { RestoreOperation } from '../../../model/data/operation.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
-import type { VolumeCopy } from '../../../model/data/volumes.ts';
+import { localSourcesOf } from '../../../model/data/sources.ts';
+import { copiesOfSources, isBind, type VolumeCopy } from '../../../model/data/volumes.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { servicesSharingVolumes } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -21,7 +22,7 @@ export function planReturn(
   mark: string,
   situation: LiveSituation,
 ): Result<Pick<RestoreOperation, 'from' | 'swap' | 'upgrade'>, string> {
-  const volumes = servicesSharingVolumes(service, situation.swarm).flatMap(({ localData }) => localData);
+  const volumes = [...new Set(servicesSharingVolumes(service, situation.swarm).flatMap(localSourcesOf))];
   const copies = situation.copies.filter((copy) => copy.disk?.node === source && volumes.includes(copy.source));
   const returnsService = (copy: VolumeCopy) =>
     moveSourceOf(copy, situation.record, situation.swarm.services)?.services.includes(service.name);
@@ -40,7 +41,11 @@ export function planReturn(
   const { aside } = move;
   if (!aside) return fail(`${source} does not list the files that the move of ${service.name} set aside`);
   const setup = setupBefore(move.at, situation.record.backups?.services[service.name]);
-  const sources = copies.filter((copy) => isReturnedWith(aside, copy)).map((copy) => copy.source);
+  // A move also takes the volumes that the record does not list, such as those whose data may be discarded.
+  const unrecorded = volumes.filter(
+    (name) => !isBind(name) && !name.includes('{{') && copiesOfSources(situation.copies, [name]).length === 0,
+  );
+  const sources = [...copies.filter((copy) => isReturnedWith(aside, copy)).map((copy) => copy.source), ...unrecorded];
   return ok({
     from: move.stoppedAt ?? move.at,
     swap: { kind: 'swap', sources, mark, undoes: aside.mark },
@@ -63,7 +68,9 @@ export function moveAwaitedByReturn(situation: LiveSituation): Move | undefined 
         ({ ref, intent, service }) =>
           intent.to === move.from &&
           ref.at > move.since &&
-          servicesAfter(move, swarm.services).some(({ name }) => name === service),
+          swarm.services.some(
+            ({ name, localData }) => name === service && localData.some((volume) => move.sources.includes(volume)),
+          ),
       ),
   );
 }

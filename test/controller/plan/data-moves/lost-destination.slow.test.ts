@@ -234,8 +234,11 @@ describe('a destination that is destroyed after the source has failed to set its
     expect(shop.machines().map((node) => shop.writesOn(node))).toContainEqual(expect.objectContaining(shop.delivered));
   });
 
-  it('is replaced by those files although the service was renamed during that step', async () => {
-    const shop = await afterSwitch(DATABASE, 1, true, { pg: postgres('rows') });
+  it.each([
+    ['the service was renamed', { pg: postgres('rows') }],
+    ['a sharer was added', { pg: app('rows', labelled(HOME)), ...DATABASE }],
+  ])('is replaced by those files although %s during that step', async (_, release) => {
+    const shop = await afterSwitch(DATABASE, 1, true, release);
     await shop.destroy();
     await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId, false);
     const steps = await shop.untilDown();
@@ -1016,6 +1019,15 @@ describe('skep restore --undo --to', () => {
     Object.assign(data, { observe });
     await runAdvice(await shop.untilDown(), shop.back, shop.type);
     expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+  });
+
+  it('includes a volume that the record does not list, because its data may be discarded', async () => {
+    const volumes = [mount('rows', '/rows', { read_only: true }), mount('cache', '/cache')];
+    const web = { image: 'app:1', volumes, ...labelled({ 'skep.data': 'discard', 'skep.backup': 'none' }) };
+    const shop = await afterSwitch({ db: postgres('rows', labelled(HOME)), web });
+    await shop.type(shop.back);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+    expect(Object.keys(shop.writesOn(shop.from, 'shop_cache'))).toHaveLength(2);
   });
 
   it('keeps the data of a destination that works, and refuses any other node than the source', async () => {
