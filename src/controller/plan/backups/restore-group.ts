@@ -99,10 +99,15 @@ export function servicesToStop(
         !providedSources.includes(source) && !others.some((copy) => copy.source === source && isCurrent(copy)),
     );
     const leavesData = otherSources.length > 0 && location !== null && !locations.includes(target);
-    if (leavesData && !isAwaiting && reachableNode(location, situation))
+    if (leavesData && !isAwaiting && reachableNode(location, situation)) {
+      const left = otherSources.join(', ');
+      const advice = isReturn
+        ? `To return, first deploy ${candidate.name} without ${left}. A move back can end the option to return`
+        : `Restore on ${location}, or first run ${SKEP.move(record.cluster, candidate.name, target)}`;
       return fail(
-        `${candidate.name} ${isRestoredService ? '' : `shares a volume with ${service.name}, and `}would leave ${otherSources.join(', ')} behind on ${location}. Restore on ${location}, or first run ${SKEP.move(record.cluster, candidate.name, target)}`,
+        `${candidate.name} ${isRestoredService ? '' : `shares a volume with ${service.name}, and `}would leave ${left} behind on ${location}. ${advice}`,
       );
+    }
     // A release can join the volumes of two moves, and a return has the files of only one.
     const hasMovedAway = others.some(({ source }) => otherSources.includes(source));
     // Otherwise the restored service starts. Two services that read each other's volumes would both keep waiting.

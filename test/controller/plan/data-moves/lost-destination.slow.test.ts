@@ -1030,6 +1030,18 @@ describe('skep restore --undo --to', () => {
     expect(Object.keys(shop.writesOn(shop.from, 'shop_cache'))).toHaveLength(2);
   });
 
+  it('does not advise the move back if a release has added a volume', async () => {
+    const shop = await afterSwitch();
+    const db = { ...DATABASE.db, volumes: [...DATABASE.db.volumes, mount('extra', '/extra')] };
+    shop.commit('second', {}, {}, { db });
+    await shop.wait(20_000);
+    expect(await shop.cli.run(...shop.back.split(' ').slice(1))).toBe(1);
+    expect(requestOf(shop)?.message).toContain('first deploy shop_db without shop_extra');
+    shop.commit('second');
+    await shop.wait(20_000);
+    await shop.type(shop.back);
+  });
+
   it('keeps the data of a destination that works, and refuses any other node than the source', async () => {
     const shop = await afterSwitch();
     expect(await shop.cli.run('restore', 'demo', 'shop_db', '--undo', '--to', shop.to)).toBe(2);
