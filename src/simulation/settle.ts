@@ -109,9 +109,10 @@ function isSettled({ status }: StatusFile): boolean {
   return !isProgressing && !status.conditions.some(({ type }) => type === 'Reconciling');
 }
 
-/** Whether a rollout waits for moved services to run for long enough. A hold on another node hides that wait in the status. */
+/** Whether a rollout waits for moved services to start, or to run for long enough. A hold on another node hides that wait in the status. */
 function isRolloutVerifying({ record }: World, now: number): boolean {
   if (!record?.rollout || !record.data) return false;
+  if (record.backups?.move?.phase === 'aside') return true;
   const { pools } = expand(record.spec, record.source, record.sizes);
   const periodMs = Math.max(...pools.map(({ health }) => health.unhealthyAfterMs));
   return unpackCopies(record.data).some(({ unverified }) => unverified && now < unverified.since + periodMs);
