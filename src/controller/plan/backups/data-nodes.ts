@@ -1,6 +1,7 @@
 import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { localSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
 import type { MachineId } from '../../../model/ids.ts';
+import { withoutPin } from '../../../model/policy/pin.ts';
 import {
   isAwaitingRestore,
   NOWHERE,
@@ -10,7 +11,7 @@ import {
 } from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { acceptsTasks } from '../drains/placement.ts';
+import { acceptsTasks, isJob } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 
 /** Locates the node that holds a service's data, and the target node of a restore. */
@@ -116,9 +117,12 @@ export function restoreTarget(
   const currentNodes = group.flatMap((candidate) => [pinOf(candidate) ?? [], runningOn(candidate, swarm)].flat());
   const reachable = currentNodes.find((hostname) => reachableNode(hostname, situation) !== null);
   if (reachable !== undefined) return reachable;
-  // A constraint on the host name of a lost node is replaced by the restore.
+  // A constraint on the host name of a lost node is replaced by the restore. A job keeps the pin of its last
+  // deployment, and follows the data with the next one.
   const constraints = group.flatMap((candidate) =>
-    candidate.constraints.filter((text) => pinnedNodeFromConstraints({ constraints: [text] }) === null),
+    (isJob(candidate) ? withoutPin(candidate) : candidate).constraints.filter(
+      (text) => pinnedNodeFromConstraints({ constraints: [text] }) === null,
+    ),
   );
   const eligible = nodes
     .flatMap(({ machine, member }) =>

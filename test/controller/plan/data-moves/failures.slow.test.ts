@@ -606,6 +606,24 @@ describe('a service that never starts on the destination', () => {
   });
 });
 
+describe('a source that is destroyed before the final copy', () => {
+  it('is replaced by a backup, although skep has pinned a completed job on its volume to it', async () => {
+    const job = app('rows', labelled({ 'skep.backup': 'none' }, { mode: 'replicated-job' }));
+    const shop = await aRollout({ ...DATABASE, job }, {}, 2);
+    shop.start();
+    await shop.untilPhase('bring');
+    const { from = '' } = shop.move() ?? {};
+    await shop.sim.acts.removeMachine(shop.sim.cluster, from as MachineId);
+    await shop.wait(2 * MINUTE);
+    const { nextSteps = [] } = problemsOf(shop.status()).find(({ reason }) => reason === 'ServiceDown') ?? {};
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    await runAdvice(nextSteps, SKEP.restoreLostNode('demo', from), async (line) =>
+      expect(await cli.run(...line.split(' ').slice(1)), said(cli)).toBe(0),
+    );
+    expect(shop.tasksOf('shop_db')).toHaveLength(1);
+  });
+});
+
 describe('a volume that is left on a source', () => {
   const commandsOf = ({
     nextSteps = [],
