@@ -1,12 +1,17 @@
 import { ON_SERVER, SKEP } from '../../../model/commands.ts';
+import { moveSourceOf } from '../../../model/data/move-source.ts';
 import { parseReplacedVolume, replacedIdOf, replacedKeyOf } from '../../../model/data/replaced-data.ts';
 import { describeDisplacement } from '../../../model/data/volume-locations.ts';
+import { copiesOfSources, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { type Advice, commandStep } from '../../../model/diagnosis.ts';
+import { returnStep } from '../../../model/problems/recovery-steps.ts';
 import type { LocalDataItem } from '../../../model/swarm/local-data-item.ts';
+import { reachableNode } from '../backups/data-nodes.ts';
 import { displacementAdvice } from '../data/displacement-advice.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { hasLeftOnlyDownload } from './attempts.ts';
+import { stackHeldForData } from './readiness.ts';
 
 /** Explains a volume that keeps a node, although no service runs on it there. Each step affects only that volume. */
 
@@ -50,14 +55,27 @@ export function leftoverOf(
     return { obstacle: `${name} has only the download of a canceled move from ${canceled.from}`, steps: [] };
   const copy = copies.find(({ source, disk }) => source === name && disk?.node === hostname);
   const isOutdated = copy?.mark === 'superseded' || copy?.mark === 'abandoned';
+  const current = nodesOfCopies(copiesOfSources(copies, [name]).filter(isCurrent));
+  if (isOutdated && current.length > 0 && !current.some((node) => reachableNode(node, situation))) {
+    const files = moveSourceOf(copy, record, swarm.services);
+    const service = files?.services[0];
+    return {
+      obstacle: `${name} may be the only copy of its data, because ${current.join(', ')} is unreachable or no longer exists`,
+      steps:
+        files && service ? [returnStep(`if ${current.join(', ')} is permanently lost,`, cluster, service, files)] : [],
+    };
+  }
   // A stopped service, or a job, gets its data back with its next task.
   const isNeeded = !isOutdated && swarm.services.some(({ localData }) => localData.includes(name));
+  const held = !isOutdated && !isNeeded && stackHeldForData(situation);
   return {
     obstacle: isOutdated
       ? `the service of ${name} now has its data on another node, and the copy that it left here may have writes that the current data lacks`
       : `no replicated service on the node uses ${name}`,
     steps: [
+      held && `first resolve the hold of stack ${held.name}, which may need ${name}`,
       kind === 'volume' &&
+        !held &&
         !isNeeded &&
         commandStep(
           `if you no longer need ${name}, remove the exited containers that mount it, and run `,

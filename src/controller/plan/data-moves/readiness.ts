@@ -26,6 +26,10 @@ const stackNameOf = ({ labels }: ServiceView): string | undefined => labels[STAC
 const stacksOf = (services: readonly ServiceView[], situation: LiveSituation): readonly StackState[] =>
   stacksNamed(services.map(stackNameOf), situation);
 
+/** A stack that is held because its files could lose data, such as a renamed one. */
+export const stackHeldForData = (situation: LiveSituation): StackState | undefined =>
+  situation.facts.isForecast ? undefined : stackStatesIn(situation).find(({ dataHold }) => dataHold);
+
 /** Describes work that is changing the services of these volumes, so that they cannot be judged now. Otherwise null. */
 export function changeInProgress(volumes: readonly string[], situation: LiveSituation): string | null {
   const services = situation.swarm.services.filter(({ localData }) => localData.some((name) => volumes.includes(name)));

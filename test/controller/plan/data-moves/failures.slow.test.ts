@@ -11,7 +11,7 @@ import { installLeader } from '../../../../src/providers/simulated/raft.ts';
 import type { World } from '../../../../src/providers/simulated/world.ts';
 import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
 import { runAdvice } from '../../../support/run-advice.ts';
-import { app, HOME, labelled, postgres } from '../data/data-cluster.ts';
+import { app, BACKUPS, HOME, labelled, postgres } from '../data/data-cluster.ts';
 import { aShop, DATABASE, FILES, SHOP } from './shop.ts';
 
 /** Nodes and work that fail during a rollout with `moveData`, in a simulated cluster that has one worker by default. */
@@ -693,6 +693,29 @@ describe('a volume that is left on a source', () => {
     );
     await shop.untilReady();
     expect(shop.moved()).toEqual(['shop_rows']);
+  });
+
+  it('gets the return to it, and no removal, if it was not set aside and the destination is lost', async () => {
+    const shop = await aRollout();
+    const { acts, cluster } = shop.sim;
+    shop.start();
+    await shop.untilPhase('start');
+    await acts.refuseDataWork(cluster, shop.source);
+    await shop.untilPhase('over');
+    await acts.removeMachine(cluster, shop.destination());
+    shop.commit('second', { moveData: false });
+    const [hold] = await shop.untilHeld();
+    expect(commandsOf(hold)).toContain(SKEP.returnToSource('demo', 'shop_db', shop.source));
+    expect(commandsOf(hold)).not.toContain(ON_SERVER.removeVolume('shop_rows'));
+  });
+
+  it('gets no removal while a renamed stack is held for it', async () => {
+    const shop = await aRollout();
+    const stacks = [{ name: 'store', compose: [JSON.stringify({ services: DATABASE })] }];
+    shop.commit('second', {}, { ...BACKUPS, stacks });
+    const [hold] = await shop.untilHeld();
+    expect(hold?.nextSteps?.[0]?.text).toContain('hold of stack store');
+    expect(commandsOf(hold)).not.toContain(ON_SERVER.removeVolume('shop_rows'));
   });
 
   it('gets its own removal if no service uses it', async () => {
