@@ -2,6 +2,8 @@ import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import { backsUp, userOf } from '../../../model/data/data-users.ts';
 import { hasCompleted, lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { type MoveSource, moveSourceOf } from '../../../model/data/move-source.ts';
+import { isReturn } from '../../../model/data/operation.ts';
+import { pendingRequests } from '../../../model/data/requests.ts';
 import type { VolumeCopy } from '../../../model/data/volumes.ts';
 import { sha256 } from '../../../model/hash.ts';
 import { formatUtcTime, fromIsoTime } from '../../../model/iso-time.ts';
@@ -136,7 +138,8 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
     : (destinationProblemOf(to, destination, situation) ??
       (tasks === '' || now < stableAt ? instability : stackProblemOf(group, situation, recorded.stoppedAt)) ??
       stoppedServiceProblemOf(recorded, situation));
-  const lateStart = tasks === '' && destination?.member?.state === 'ready' && lateStartOf(copy, situation);
+  const lateStart =
+    tasks === '' && destination?.member?.state === 'ready' && lateStartOf(copy, unverified, destination, situation);
   const shortfalls: readonly Shortfall[] = [
     ...(loss ? [{ why: loss, hasFailed: true }] : []),
     ...(lateStart ? [{ why: lateStart, hasFailed: true }] : []),
@@ -144,6 +147,7 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
     ...(recorded.needsNoProof ? [] : group).flatMap(
       (service) => missingBackupOf(service, to, recorded.at, isOverdue, situation) ?? [],
     ),
+    ...(isReturnPending(files, situation) ? [{ why: 'a return to its files is pending', hasFailed: false }] : []),
   ];
   const failure = shortfalls.find(({ hasFailed }) => hasFailed);
   // An operator has deleted the files, so the source has nothing left to protect.
@@ -152,13 +156,30 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
   return { service: user.name, from: files.node, to, unverified, files, stableAt, shortfall };
 }
 
+/** Whether an operator has requested a return to the files, which has not ended yet. */
+function isReturnPending({ node, services }: MoveSource, { record, now }: LiveSituation): boolean {
+  const { operation } = record.backups ?? {};
+  const running = operation?.kind === 'restore' && isReturn(operation.swap) ? operation : undefined;
+  if (running?.node === node && services.includes(running.service)) return true;
+  return pendingRequests(record).some(
+    ({ ref, intent, service, expiresAt }) =>
+      ref.kind === 'Undo' && intent.to === node && services.includes(service) && now <= expiresAt,
+  );
+}
+
 /** Describes the copy's move if its services have not run since their stop, and its downtime limit has passed. Otherwise null. */
-function lateStartOf({ source, disk }: VolumeCopy, { record, now }: LiveSituation): string | null {
-  const move = record.backups?.move;
-  // skep 0.12, which has no `finalVersion`, did not record a start after the end of the move.
-  if (move?.finalVersion === undefined || move.why !== undefined || move.awayMs !== undefined) return null;
-  const { service, from, to, sources, stoppedAt = now, limitMs } = move;
-  return from === disk?.node && sources.includes(source) && now - stoppedAt > limitMs
+function lateStartOf(
+  { source, disk }: VolumeCopy,
+  { at, since, to, started: [service] = [], stoppedAt = at, needsNoProof }: FollowedMove,
+  destination: Node,
+  { record, now }: LiveSituation,
+): string | null {
+  const last = record.backups?.move;
+  const move = last?.from === disk?.node && last?.sources.includes(source) && !last.why ? last : undefined;
+  // The next request replaces that record. skep 0.12, which has no `finalVersion`, did not record a start after the end of the move.
+  const hasRun = move ? move.finalVersion === undefined || move.awayMs !== undefined : since !== at || needsNoProof;
+  const limitMs = move?.limitMs ?? destination.pool?.rollout.maxDowntimeMs ?? Number.POSITIVE_INFINITY;
+  return service !== undefined && !hasRun && now - stoppedAt > limitMs
     ? `${service} has not run on ${to} within the downtime limit of ${describeDuration(limitMs)}`
     : null;
 }
@@ -242,7 +263,7 @@ export function stackProblemOf(
   );
 }
 
-/** Null if the service has no backup method, or has a good backup from the destination. */
+/** Null if the service has no backup method, or has a good backup from the destination. A global one is backed up from any node. */
 function missingBackupOf(
   service: ServiceView,
   to: string,
@@ -253,7 +274,7 @@ function missingBackupOf(
   const { name } = service;
   const { good, movedTo, failed, shrunk } = record.backups?.services[name] ?? {};
   const method = backupMethodOf(service);
-  if (method === null || (good?.node === to && movedTo === undefined)) return null;
+  if (method === null || service.mode === 'global' || (good?.node === to && movedTo === undefined)) return null;
   const failure = (why: string): Shortfall => ({ why, hasFailed: true, lacksBackup: name });
   if (!desired.spec.spec.backups) return failure(`${name} cannot be backed up from ${to} without spec.backups`);
   const obstacle = hasCompleted(service)
