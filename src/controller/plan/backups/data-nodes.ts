@@ -11,7 +11,7 @@ import {
 } from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { acceptsTasks, isJob } from '../drains/placement.ts';
+import { acceptsTasks } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 
 /** Locates the node that holds a service's data, and the target node of a restore. */
@@ -117,12 +117,10 @@ export function restoreTarget(
   const currentNodes = group.flatMap((candidate) => [pinOf(candidate) ?? [], runningOn(candidate, swarm)].flat());
   const reachable = currentNodes.find((hostname) => reachableNode(hostname, situation) !== null);
   if (reachable !== undefined) return reachable;
-  // A constraint on the host name of a lost node is replaced by the restore. A job keeps the pin of its last
-  // deployment, and follows the data with the next one.
+  // The restore replaces the pin of a deployment, and a constraint on the host name of a lost node. A job follows the data
+  // with its next deployment.
   const constraints = group.flatMap((candidate) =>
-    (isJob(candidate) ? withoutPin(candidate) : candidate).constraints.filter(
-      (text) => pinnedNodeFromConstraints({ constraints: [text] }) === null,
-    ),
+    withoutPin(candidate).constraints.filter((text) => pinnedNodeFromConstraints({ constraints: [text] }) === null),
   );
   const eligible = nodes
     .flatMap(({ machine, member }) =>
