@@ -1,12 +1,13 @@
 import { formatByteSize } from '../../model/bytes.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import { latestSourceOf, type MoveSource } from '../../model/data/move-source.ts';
+import { isBind } from '../../model/data/volumes.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import { describeDivergence, isBackupLater } from '../../model/problems/recovery-steps.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { moveSourcesIn } from '../../model/status/volume-status.ts';
 import type { leftAsIs } from '../../operations/restore/left-as-is.ts';
-import type { RestoredMounts } from '../../operations/restore/mounts.ts';
+import { observedServices, type RestoredMounts } from '../../operations/restore/mounts.ts';
 import type { PlannedRestore } from '../../operations/restore/plan-restores.ts';
 import type { ServiceBackup } from '../../report/service-backup.ts';
 import { ago } from '../../report/time.ts';
@@ -181,6 +182,17 @@ function describeSourceFiles(cluster: string, service: string, source: MoveSourc
   return `${files}${comparison}. To lose fewer writes, answer no and run: ${command}`;
 }
 
+/** Adds the services that share a volume which the status omits, such as a discardable one. A return includes those volumes. */
+function withUsersOfUnlistedVolumes(names: readonly string[], status: ClusterStatus): readonly string[] {
+  const services = observedServices(status);
+  const isUnlisted = (source: string) => !isBind(source) && !status.volumes?.some(({ name }) => name === source);
+  const group = new Set(services.filter(({ name }) => names.includes(name)));
+  for (const { localData } of group)
+    for (const other of services)
+      if (other.localData.some((source) => localData.includes(source) && isUnlisted(source))) group.add(other);
+  return [...new Set([...names, ...[...group].map(({ name }) => name)])];
+}
+
 export function returnSteps({ metadata, status }: StatusFile, service: string, source: MoveSource): readonly string[] {
   const { node, until, services } = source;
   const {
@@ -189,7 +201,7 @@ export function returnSteps({ metadata, status }: StatusFile, service: string, s
     undoImage,
     replacedAt = '',
   } = status.backups?.find((backup) => backup.service === service) ?? {};
-  const others = services.filter((name) => name !== service);
+  const others = withUsersOfUnlistedVolumes(services, status).filter((name) => name !== service);
   const group = describeAffectedServices({ service, sharedWith: [...new Set([...(sharedWith ?? []), ...others])] });
   const time = formatUtcTime(until);
   const unreachable = status.volumes?.find(({ state, users }) => state === 'Unreachable' && users.includes(service));

@@ -58,8 +58,9 @@ export function servicesToStop(
     // Any update makes Docker run a job again. The swap itself waits while a container uses the data.
     if (!isAwaiting && isJob(candidate)) continue;
     const replicas = candidate.mode === 'replicated' ? candidate.replicas : null;
-    // A volume of the same name on another node has other data.
-    const isElsewhere = locations.length > 0 && !locations.some((hostname) => affectedNodes.includes(hostname));
+    // A volume of the same name on another node has other data. A restore may have separated the services of a move.
+    const isElsewhere =
+      !isReturn && locations.length > 0 && !locations.some((hostname) => affectedNodes.includes(hostname));
     const isSharer = (isAwaiting || !isElsewhere) && sourcesOf(candidate).some((source) => replaced.includes(source));
     if (!isRestoredService && !isSharer) {
       const usesRemote = [...(candidate.pluginData ?? []), ...(candidate.networkData ?? [])].some((name) =>
@@ -111,7 +112,11 @@ export function servicesToStop(
     // A release can join the volumes of two moves, and a return has the files of only one.
     const hasMovedAway = others.some(({ source }) => otherSources.includes(source));
     // Otherwise the restored service starts. Two services that read each other's volumes would both keep waiting.
-    const lacksData = hasMovedAway || (!isRestoredService && otherSources.length > 0 && (isAwaiting || leavesData));
+    // So does one that gets its own files from a return, because a restore would replace those with older ones.
+    const isFilled =
+      isRestoredService ||
+      (isReturn && filledSourcesOf(candidate, swarm.services).some((source) => replaced.includes(source)));
+    const lacksData = hasMovedAway || (!isFilled && otherSources.length > 0 && (isAwaiting || leavesData));
     // Without a pin, a service with one replica could restart on a node that does not have its data.
     const pinnedNode = pinnedNodeFromConstraints(candidate) ?? (new Set(locations).size === 1 ? location : null);
     stopped[candidate.name] = { replicas, home: pinnedNode, next: lacksData ? AWAITING_RESTORE : target };

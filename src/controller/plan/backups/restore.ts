@@ -4,10 +4,13 @@ import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isReturn, isUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
 import { parseReplacedVolume } from '../../../model/data/replaced-data.ts';
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
+import { copiesOfSources, describeCopy, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { describeProblem } from '../../../model/problem.ts';
 import type { Step } from '../../../model/step.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+import type { LiveSituation } from '../situation.ts';
 import { reachableNode } from './data-nodes.ts';
 import { describeSkippedErrors, withDumpErrors } from './dump-errors.ts';
 import { servicesToStop, sharersToStop } from './restore-group.ts';
@@ -109,9 +112,12 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   if (!('sources' in operation.swap)) return { next: enter(operation, 'swap', input), work: operation.swap };
   const toStop = servicesToStop(service, operation.sources, operation.node, situation, isOfMove);
   if (!toStop.ok) return fail(operation, toStop.problem, input);
-  const caveat = isOfMove
-    ? describeWaiting(toStop.value)
-    : result && [result.caveat, describeSkippedErrors(result)].filter(Boolean).join(' ');
+  const caveat = [
+    ...(isOfMove ? [describeWaiting(toStop.value)] : [result?.caveat, result && describeSkippedErrors(result)]),
+    ...describeWaitingJobs(operation, situation),
+  ]
+    .filter(Boolean)
+    .join(' ');
   return {
     next: { ...enter(operation, 'stop', input), stopped: toStop.value, ...(caveat && { caveat }) },
     work: null,
@@ -125,6 +131,22 @@ function describeWaiting(stopped: RestoreOperation['stopped']): string | undefin
     ? `These files lack a volume of ${names.join(', ')}, which may stay stopped until that volume is restored too.`
     : undefined;
 }
+
+/** A warning for each scheduled job that follows the restored data, but has another volume that stays on its old node. */
+const describeWaitingJobs = (
+  { sources, node }: RestoreOperation,
+  { swarm, copies }: LiveSituation,
+): readonly string[] =>
+  swarm.services.flatMap(({ name, labels, localData }) => {
+    if (!(LABEL.schedule in labels) || !localData.some((source) => sources.includes(source))) return [];
+    const left = without(localData, sources).flatMap((source) => {
+      const current = copiesOfSources(copies, [source]).filter((copy) => isCurrent(copy) && copy.isUnplaced);
+      return nodesOfCopies(current).includes(node) ? [] : current.map(describeCopy);
+    });
+    return left.length > 0
+      ? `The job ${name} does not run while ${left.join(', ')} exists. Save what you need from there, and remove that volume or its node. The job then starts with an empty one.`
+      : [];
+  });
 
 /**
  * The `stop` phase: stops every service that uses the data, and starts the swap once all have stopped. Fails the
@@ -182,9 +204,18 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
     return situation.now < retryAt ? { steps } : { next: withoutRetry, work: operation.swap, steps };
   if (result === null) return { steps };
   if (result.problem === null) {
-    const caveat = [operation.caveat, result.caveat, describeLostUndo(entry, operation)].filter(Boolean).join(' ');
+    const swapped = afterSwap(entry, operation, result, situation.now);
+    const { aside: _, ...withoutUndo } = swapped;
+    const hasUndo = mayBeUndone(operation, situation.swarm);
+    const noUndo =
+      !hasUndo &&
+      result.replaced?.length &&
+      `--undo cannot reverse this return, because it includes volumes of other services. The replaced data is in ${result.replaced.join(', ')}.`;
+    const caveat = [operation.caveat, result.caveat, noUndo || describeLostUndo(entry, operation)]
+      .filter(Boolean)
+      .join(' ');
     const next = { ...enter(operation, 'start', input), data: 'new', ...(caveat && { caveat }) } as const;
-    return { next, work: null, entry: afterSwap(entry, operation, result, situation.now) };
+    return { next, work: null, entry: hasUndo ? swapped : withoutUndo };
   }
   const sharers = sharersToStop(result.sharedWith ?? [], operation.stopped, situation.swarm);
   if (Object.keys(sharers).length > 0)
@@ -212,6 +243,17 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
   const isHalfSwapped = data === 'unknown' && Object.keys(operation.stopped).length > 0;
   const failed = fail({ ...operation, data }, result.problem, input);
   return isHalfSwapped ? { ...failed, entry: { ...entry, halfSwappedOn: operation.node } } : failed;
+}
+
+/**
+ * Whether an undo would stop every service that this operation has stopped. It swaps all volumes of a return back, but
+ * stops only the users of those that a restore of its service replaces.
+ */
+function mayBeUndone({ service: name, swap, stopped }: RestoreOperation, swarm: SwarmView): boolean {
+  const service = serviceNamed(name, swarm);
+  if (!service || !isReturn(swap)) return true;
+  const own = replacedSourcesOf(service, swarm.services);
+  return swarm.services.every((other) => !(other.name in stopped) || sourcesOf(other).some((one) => own.includes(one)));
 }
 
 /** The failure of a return's swap that skep cannot observe at the downtime limit, unless it works on the current data. */

@@ -1,4 +1,5 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
+import { SKEP } from '../../../model/commands.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { Move } from '../../../model/data/move.ts';
 import { isReturnedWith, moveSourceOf, moveThatLeftInPlace } from '../../../model/data/move-source.ts';
@@ -22,7 +23,8 @@ export function planReturn(
   mark: string,
   situation: LiveSituation,
 ): Result<Pick<RestoreOperation, 'from' | 'swap' | 'upgrade'>, string> {
-  const volumes = [...new Set(servicesSharingVolumes(service, situation.swarm).flatMap(localSourcesOf))];
+  const group = servicesSharingVolumes(service, situation.swarm);
+  const volumes = [...new Set(group.flatMap(localSourcesOf))];
   const copies = situation.copies.filter((copy) => copy.disk?.node === source && volumes.includes(copy.source));
   const returnsService = (copy: VolumeCopy) =>
     moveSourceOf(copy, situation.record, situation.swarm.services)?.services.includes(service.name);
@@ -40,14 +42,22 @@ export function planReturn(
   if (!move) return fail(`${source} is not the source of an unverified move of ${service.name}`);
   const { aside } = move;
   if (!aside) return fail(`${source} does not list the files that the move of ${service.name} set aside`);
-  const setup = setupBefore(move.at, situation.record.backups?.services[service.name]);
   // A move also takes the volumes that the record does not list, such as those whose data may be discarded.
   const unrecorded = volumes.filter(
     (name) => !isBind(name) && !name.includes('{{') && copiesOfSources(situation.copies, [name]).length === 0,
   );
   const sources = [...copies.filter((copy) => isReturnedWith(aside, copy)).map((copy) => copy.source), ...unrecorded];
+  const from = move.stoppedAt ?? move.at;
+  const setupOf = ({ name }: ServiceView) => setupBefore(from, situation.record.backups?.services[name]);
+  const setup = setupOf(service);
+  // An operation changes the image of only its own service.
+  const upgraded = group.find((other) => setupOf(other) && other.localData.some((name) => sources.includes(name)));
+  if (upgraded && !setup)
+    return fail(
+      `these files also have the data of ${upgraded.name} from before its major upgrade. To return both services, and run the old version again, run ${SKEP.returnToSource(situation.record.cluster, upgraded.name, source)}`,
+    );
   return ok({
-    from: move.stoppedAt ?? move.at,
+    from,
     swap: { kind: 'swap', sources, mark, undoes: aside.mark },
     ...(setup && service.database && { upgrade: { before: service.database, after: setup } }),
   });

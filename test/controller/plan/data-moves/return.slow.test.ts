@@ -1,0 +1,172 @@
+import { describe, expect, it } from 'vitest';
+import { SKEP } from '../../../../src/model/commands.ts';
+import type { MachineId } from '../../../../src/model/ids.ts';
+import { pinnedNodeFromConstraints } from '../../../../src/model/policy/pinned-node.ts';
+import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
+import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
+import { runAdvice } from '../../../support/run-advice.ts';
+import { app, BACKUPS, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
+import { aShop, DATABASE, FILES } from './shop.ts';
+
+/** What happens between a move's switch and a return to its source, mostly to services that share a volume. */
+
+const MINUTE = 60_000;
+const ROWS = mount('rows', '/rows', { read_only: true });
+const db = postgres('rows', labelled(HOME));
+const web = { image: 'app:1', volumes: [mount('uploads'), ROWS], ...labelled(FILES) };
+
+async function aWorker(services: object, count = 1) {
+  const shop = await aShop(services, count);
+  const world = () => shop.sim.worlds.read(shop.sim.cluster) ?? expect.fail('the cluster is gone');
+  const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+  const run = (line: string) => cli.run(...line.split(' ').slice(1));
+  return {
+    ...{ ...shop, world, run },
+    type: async (line: string) => expect(await run(line), said(cli)).toBe(0),
+    text: () => said(cli).replace(/\s+/g, ' '),
+    service: (name: string) => world().swarms[0]?.services.find((one) => one.name === name) ?? expect.fail(name),
+    async wait(ms: number) {
+      const end = shop.sim.clock.now() + ms;
+      await shop.until(() => shop.sim.clock.now() >= end);
+    },
+  };
+}
+
+/** A rollout has just moved the services. */
+async function afterSwitch(services: object, machine = 'second') {
+  const shop = await aWorker(services);
+  shop.commit(machine);
+  await shop.untilPhase('over');
+  const { from = '', to = '' } = shop.world().record?.backups?.move ?? {};
+  return {
+    ...{ ...shop, from, to },
+    back: (service: string) => SKEP.returnToSource('demo', service, from),
+    async upgradeTo(release: object) {
+      shop.commit('second', {}, {}, release);
+      await shop.until(() => shop.status().stacks?.[0]?.change);
+      await shop.type(SKEP.confirmUpgrade('demo', shop.status().stacks?.[0]?.change ?? ''));
+      await shop.until(() => shop.status().backups?.some(({ upgrade }) => upgrade?.state === 'Succeeded'));
+    },
+    async destroy() {
+      await shop.sim.acts.removeMachine(shop.sim.cluster, to as MachineId);
+      await shop.wait(MINUTE);
+    },
+  };
+}
+
+describe('a return of a service that shares a volume with a database', () => {
+  it('starts the database too, although only that service was restored before', async () => {
+    const shop = await afterSwitch({ db, web });
+    await shop.destroy();
+    await shop.type(SKEP.restore('demo', 'shop_web'));
+    await shop.type(shop.back('shop_web'));
+    expect(pinnedNodeFromConstraints(shop.service('shop_db'))).toBe(shop.from);
+  });
+
+  it('has no undo that would leave the database running on a volume that it swaps', async () => {
+    const shop = await afterSwitch({ db, web });
+    await shop.destroy();
+    await shop.type(SKEP.restoreLostNode('demo', shop.to));
+    await shop.type(shop.back('shop_web'));
+    expect(await shop.run(SKEP.undoRestore('demo', 'shop_web'))).toBe(2);
+    expect(shop.text().split('returned shop_web').at(-1)).toContain('The replaced data is in skep-replaced-shop_web');
+  });
+
+  it('does not start the new major version of the database on the old files', async () => {
+    const shop = await afterSwitch({ db: { ...db, image: 'postgres:16' }, web });
+    await shop.upgradeTo({ db, web });
+    expect(await shop.run(shop.back('shop_web'))).toBe(1);
+    await runAdvice(shop.text(), shop.back('shop_db'), shop.type);
+    expect((await shop.sim.world()).swarm?.services.map(({ image }) => image).join()).toContain('postgres:16');
+  });
+
+  it('starts that service on its files, although a release has added a volume on the lost destination', async () => {
+    const shop = await afterSwitch({ db, web });
+    shop.commit('second', {}, BACKUPS, { db, web: { ...web, volumes: [...web.volumes, mount('new', '/new')] } });
+    await shop.wait(22_000);
+    await shop.destroy();
+    await shop.type(shop.back('shop_db'));
+    expect(shop.text()).not.toContain('may stay stopped');
+    expect(shop.status().volumes).toContainEqual(
+      expect.objectContaining({ name: 'shop_uploads', node: shop.from, state: 'Bound' }),
+    );
+  });
+
+  it('names a service that it stops for a discardable volume', async () => {
+    const labels = labelled({ 'skep.data': 'discard', 'skep.backup': 'none' });
+    const side = { image: 'app:1', volumes: [ROWS, mount('cache')], ...labels };
+    const shop = await afterSwitch({ db, side, worker: app('cache', { ...labels, image: 'worker:1' }) });
+    await shop.type(shop.back('shop_db'));
+    expect(shop.text()).toMatch(/Stop shop_db and, because they share volumes, shop_side, shop_worker,/);
+  });
+});
+
+describe('a return', () => {
+  it('says what lets a scheduled job run again whose new volume stays on the destination', async () => {
+    const shop = await afterSwitch(DATABASE);
+    const schedule = labelled({ 'skep.schedule': '* * * * *' }, { replicas: 0, restart_policy: { condition: 'none' } });
+    const dump = { image: 'app:1', volumes: [ROWS, mount('out')], ...schedule };
+    const isOn = (host: string) =>
+      shop.status().volumes?.some(({ name, node }) => name === 'shop_out' && node === host);
+    shop.commit('second', {}, {}, { ...DATABASE, dump });
+    await shop.until(() => isOn(shop.to));
+    await shop.type(shop.back('shop_db'));
+    expect(shop.text()).toContain(`shop_dump does not run while shop_out on ${shop.to} exists`);
+    await shop.sim.acts.removeVolume(shop.sim.cluster, shop.to as MachineId, 'shop_out');
+    await shop.until(() => isOn(shop.from));
+  });
+
+  it('says to revert a major upgrade whose old version a restore has made skep forget', async () => {
+    const shop = await afterSwitch({ db: { ...db, image: 'postgres:16' } });
+    await shop.upgradeTo({ db });
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    await shop.type(shop.back('shop_db'));
+    expect(shop.text()).toContain('from before the major upgrade of shop_db');
+  });
+});
+
+describe('the source of a move', () => {
+  it('stays for a return that was requested before the verification ended', async () => {
+    const shop = await afterSwitch(DATABASE);
+    const machine = () => shop.world().machines.find(({ id }) => id === shop.from);
+    await shop.wait(80_000);
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId);
+    await shop.type(`${shop.back('shop_db')} --no-wait`);
+    await shop.wait(80_000);
+    const source = machine() ?? expect.fail('the source was removed');
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, source.id, false);
+    await shop.until(() => shop.status().backupRequests?.[0]?.state === 'Succeeded');
+    expect(writesIn(shop.world(), source, sourceOn(machine() ?? source, 'shop_rows'))).not.toEqual({});
+  });
+
+  it('does not wait forever for the backup of a global service that a release has added', async () => {
+    const shop = await aWorker(DATABASE, 2);
+    const from = shop.status().backups?.[0]?.node;
+    await shop.type(SKEP.move('demo', 'shop_db', shop.first.find((id) => id.includes('web') && id !== from) ?? ''));
+    const agent = { image: 'agent:1', volumes: [ROWS], ...labelled({ 'skep.backup': 'files' }, { mode: 'global' }) };
+    shop.commit('first', {}, {}, { ...DATABASE, agent });
+    await shop.wait(8 * MINUTE);
+    expect(shop.status().volumes?.filter(({ moveSource }) => moveSource)).toEqual([]);
+  });
+
+  it('keeps its hold for a service that never started, after a canceled move back', async () => {
+    const shop = await afterSwitch(DATABASE, 'data-never-starts');
+    await shop.until(() => shop.status().holds.length > 0);
+    await shop.run(`${SKEP.move('demo', 'shop_db', shop.from)} --max-downtime 1s`);
+    await shop.wait(10_000);
+    expect(shop.status().move?.state).not.toBe('Moved');
+    expect(shop.status().holds).toMatchObject([{ why: expect.stringContaining(`has not run on ${shop.to}`) }]);
+  });
+});
+
+describe('a node that goes down during a release', () => {
+  it('is replaced by a backup, although the release has pinned the service to it', async () => {
+    const shop = await aWorker(DATABASE, 2);
+    const node = shop.status().backups?.[0]?.node ?? '';
+    shop.commit('first', {}, {}, { db: postgres('rows', { environment: { A: '1' } }) });
+    await shop.until(() => shop.service('shop_db').constraints.length > 0);
+    await shop.sim.acts.freeze(shop.sim.cluster, node as MachineId);
+    await shop.wait(2 * MINUTE);
+    await shop.type(SKEP.restoreLostNode('demo', node));
+  });
+});
