@@ -20,14 +20,14 @@ export function jobsOf({ plan, before }: StatusInput): Jobs {
 
 /** Reports missed runs, which would otherwise go unnoticed. */
 export const jobNotices = (cluster: string, jobs: Jobs): Notice[] =>
-  jobs.flatMap(({ service, state, because, skipped }) =>
+  jobs.flatMap(({ service, state, because, skipped, nextSteps }) =>
     state === 'Missed'
       ? [
           {
             kind: 'JobMissed',
             subject: serviceSubject(service),
             what: `job ${service}: ${skipped ?? legacySkippedRuns(because)}`,
-            ...remediedBy(commandStep('', SKEP.retry(cluster, `job/${service}`), ' runs it now')),
+            ...remediedBy(...(nextSteps ?? [commandStep('', SKEP.retry(cluster, `job/${service}`), ' runs it now')])),
           },
         ]
       : [],

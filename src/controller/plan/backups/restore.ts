@@ -4,13 +4,10 @@ import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isReturn, isUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
 import { parseReplacedVolume } from '../../../model/data/replaced-data.ts';
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
-import { copiesOfSources, describeCopy, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { describeProblem } from '../../../model/problem.ts';
 import type { Step } from '../../../model/step.ts';
-import { LABEL } from '../../../model/swarm/labels.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import type { LiveSituation } from '../situation.ts';
 import { reachableNode } from './data-nodes.ts';
 import { describeSkippedErrors, withDumpErrors } from './dump-errors.ts';
 import { servicesToStop, sharersToStop } from './restore-group.ts';
@@ -112,12 +109,9 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   if (!('sources' in operation.swap)) return { next: enter(operation, 'swap', input), work: operation.swap };
   const toStop = servicesToStop(service, operation.sources, operation.node, situation, isOfMove);
   if (!toStop.ok) return fail(operation, toStop.problem, input);
-  const caveat = [
-    ...(isOfMove ? [describeWaiting(toStop.value)] : [result?.caveat, result && describeSkippedErrors(result)]),
-    ...describeWaitingJobs(operation, situation),
-  ]
-    .filter(Boolean)
-    .join(' ');
+  const caveat = isOfMove
+    ? describeWaiting(toStop.value)
+    : result && [result.caveat, describeSkippedErrors(result)].filter(Boolean).join(' ');
   return {
     next: { ...enter(operation, 'stop', input), stopped: toStop.value, ...(caveat && { caveat }) },
     work: null,
@@ -131,22 +125,6 @@ function describeWaiting(stopped: RestoreOperation['stopped']): string | undefin
     ? `These files lack a volume of ${names.join(', ')}, which may stay stopped until that volume is restored too.`
     : undefined;
 }
-
-/** A warning for each scheduled job that follows the restored data, but has another volume that stays on its old node. */
-const describeWaitingJobs = (
-  { sources, node }: RestoreOperation,
-  { swarm, copies }: LiveSituation,
-): readonly string[] =>
-  swarm.services.flatMap(({ name, labels, localData }) => {
-    if (!(LABEL.schedule in labels) || !localData.some((source) => sources.includes(source))) return [];
-    const left = without(localData, sources).flatMap((source) => {
-      const current = copiesOfSources(copies, [source]).filter((copy) => isCurrent(copy) && copy.isUnplaced);
-      return nodesOfCopies(current).includes(node) ? [] : current.map(describeCopy);
-    });
-    return left.length > 0
-      ? `The job ${name} does not run while ${left.join(', ')} exists. Save what you need from there, and remove that volume or its node. The job then starts with an empty one.`
-      : [];
-  });
 
 /**
  * The `stop` phase: stops every service that uses the data, and starts the swap once all have stopped. Fails the

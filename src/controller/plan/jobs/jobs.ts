@@ -13,6 +13,7 @@ import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import type { StacksPlan } from '../stacks/stacks.ts';
 import { hasRunStarted, nextJobRecord, type ScheduledJob } from './job-state.ts';
 import { stateOf } from './state.ts';
+import { withheldStateOf } from './withheld.ts';
 
 /** The steps and states of scheduled jobs. */
 export interface JobsPlan {
@@ -88,7 +89,8 @@ export function planJobs(
       job,
     );
     records[service.name] = jobRecord;
-    states.push(stateOf(situation.record.cluster, jobRecord, job));
+    const state = stateOf(situation.record.cluster, jobRecord, job);
+    states.push({ ...state, ...withheldStateOf(service, jobRecord, situation) });
     const next = times.next(now);
     if (next !== null) recheckDelays.push(next - now);
     if ((times.last(now) ?? 0) > jobRecord.until) recheckDelays.push(EXTERNAL_START_RECHECK_MS);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SKEP } from '../../../../src/model/commands.ts';
+import { ON_SERVER, SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { pinnedNodeFromConstraints } from '../../../../src/model/policy/pinned-node.ts';
 import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
@@ -111,9 +111,13 @@ describe('a return', () => {
     shop.commit('second', {}, {}, { ...DATABASE, dump });
     await shop.until(() => isOn(shop.to));
     await shop.type(shop.back('shop_db'));
-    expect(shop.text()).toContain(`shop_dump does not run while shop_out on ${shop.to} exists`);
-    await shop.sim.acts.removeVolume(shop.sim.cluster, shop.to as MachineId, 'shop_out');
-    await shop.until(() => isOn(shop.from));
+    await shop.wait(2 * MINUTE);
+    const { what, cure = '' } = shop.status().notices?.find(({ kind }) => kind === 'JobMissed') ?? {};
+    expect(what).toContain(`shop_out on ${shop.to}`);
+    await runAdvice(cure, ON_SERVER.removeVolume('shop_out'), () =>
+      shop.sim.acts.removeVolume(shop.sim.cluster, shop.to as MachineId, 'shop_out'),
+    );
+    await shop.until(() => isOn(shop.from) && shop.status().jobs?.[0]?.state === 'Done');
   });
 
   it('says to revert a major upgrade whose old version a restore has made skep forget', async () => {
@@ -122,6 +126,12 @@ describe('a return', () => {
     await shop.type(SKEP.restore('demo', 'shop_db'));
     await shop.type(shop.back('shop_db'));
     expect(shop.text()).toContain('from before the major upgrade of shop_db');
+    shop.commit('second', {}, {}, { db: { ...db, image: 'postgres:16' } });
+    await shop.until(() => shop.status().stacks?.[0]?.state === 'Held');
+    const because = shop.status().stacks?.[0]?.because ?? '';
+    await runAdvice(because, SKEP.confirmAsIs('demo', /--as-is (\w+)/.exec(because)?.[1] ?? ''), shop.type);
+    await shop.until(() => shop.status().stacks?.[0]?.state === 'Healthy');
+    expect((await shop.sim.world()).swarm?.services[0]?.image).toContain('postgres:16');
   });
 });
 
