@@ -1,6 +1,7 @@
 import { SKEP } from '../../model/commands.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { isStoppedByMove, type Move, servicesInMove } from '../../model/data/move.ts';
+import { refusesDataWork } from '../../model/data/move-source.ts';
 import { copiesOfSources } from '../../model/data/volumes.ts';
 import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -42,12 +43,13 @@ export function moveOf({ record, observed }: StatusInput): Pick<ClusterStatus, '
 }
 
 /** Whether a service that has moved has not run yet or is not verified, while both nodes are ready for a move back. */
-function mayNeedToReturn(move: Move, record: ClusterRecord, { swarm }: Observed): boolean {
+function mayNeedToReturn(move: Move, record: ClusterRecord, { swarm, data }: Observed): boolean {
   const { phase, why, from, to, sources, awayMs } = move;
   const { members = [], services = [] } = (swarm.ok && swarm.value) || {};
   const isReady = (node: string) => members.some(({ hostname, state }) => hostname === node && state === 'ready');
   const isPinned = services.some((view) => view.name === move.service && pinnedNodeFromConstraints(view) === to);
   if (phase !== 'over' || why !== undefined || !isPinned || !isReady(from) || !isReady(to)) return false;
+  if (refusesDataWork(to, record, data)) return false;
   const copies = copiesOfSources(recordedCopies(record, services), sources);
   return awayMs === undefined || copies.some(({ disk, unverified }) => disk?.node === from && unverified);
 }

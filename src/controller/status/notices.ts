@@ -79,7 +79,7 @@ function dataNotices(observed: Observed, desired: Desired | null, record: Cluste
   if (listedSwarm === null) return [];
   const swarm = withDisplacements(listedSwarm, recordedCopies(record, listedSwarm.services));
   return [
-    ...displacedVolumeNotices(swarm, observed.cluster),
+    ...displacedVolumeNotices(swarm, observed.cluster, record?.backups?.move),
     ...sharedVolumeNotices(
       swarm,
       observed.infrastructure.ok ? observed.infrastructure.value.machines : [],

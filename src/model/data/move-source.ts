@@ -3,6 +3,7 @@ import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterRecord } from '../record.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 import { userOf } from './data-users.ts';
+import type { ObservedData } from './data-work.ts';
 import { recordedCopies } from './legacy-volumes.ts';
 import { type Move, servicesInMove } from './move.ts';
 import type { ReplacedBy } from './replaced-data.ts';
@@ -119,6 +120,16 @@ export function moveSourceOf(
     ...(isDiverged && restore && { restoredFrom: restore.from }),
   };
 }
+
+/**
+ * Whether skep cannot observe its data work on this node. A move back from there would wait without a limit, and a return
+ * would wait for that move.
+ */
+export const refusesDataWork = (
+  hostname: string,
+  { backups }: Pick<ClusterRecord, 'backups'>,
+  data: ObservedData | undefined,
+): boolean => data?.helper.ok === false && (backups?.operation?.node ?? backups?.work?.machine) === hostname;
 
 /** The source with the latest writes of the service. There are several after consecutive moves. */
 export const latestSourceOf = (service: string, sources: readonly (MoveSource | null)[]): MoveSource | undefined =>

@@ -5,11 +5,12 @@ import { formatUtcTime } from '../../../src/model/iso-time.ts';
 import { problemsOf } from '../../../src/model/problems/collect.ts';
 import { createCliBeside, said } from '../../cli/support/cli-with-controller.ts';
 import { runAdvice } from '../../support/run-advice.ts';
+import { app, labelled } from '../plan/data/data-cluster.ts';
 import { aShop, DATABASE } from '../plan/data-moves/shop.ts';
 
 /** An operator has moved a database, lost the destination, and restored the older backup. No node is due for removal. */
-async function afterRestore() {
-  const shop = await aShop(DATABASE, 2);
+async function afterRestore(services: object = DATABASE) {
+  const shop = await aShop(services, 2);
   const { sim } = shop;
   const cli = await createCliBeside(sim, { answer: 'yes' });
   const type = async (line: string) => expect(await cli.run(...line.split(' ').slice(1)), said(cli)).toBe(0);
@@ -28,7 +29,10 @@ async function afterRestore() {
 
 describe('the source of a move whose service has run on other data', () => {
   it('has a notice with the time of each copy, until the service returns to its files', async () => {
-    const shop = await afterRestore();
+    // The notice must not name this job, which sorts first.
+    const labels = { 'skep.schedule': '0 4 * * *', 'skep.backup': 'none' };
+    const cron = app('rows', labelled(labels, { replicas: 0, restart_policy: { condition: 'none' } }));
+    const shop = await afterRestore({ cron, ...DATABASE });
     const [notice] = shop.notices();
     expect(shop.notices()).toHaveLength(1);
     expect(notice?.what).toContain(`${shop.from} has the writes of shop_db up to ${shop.stop}`);

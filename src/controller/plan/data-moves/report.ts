@@ -1,7 +1,7 @@
 import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
 import { lastGoodOf } from '../../../model/data/backups.ts';
 import type { Move } from '../../../model/data/move.ts';
-import { latestSourceOf, moveSourceOf } from '../../../model/data/move-source.ts';
+import { latestSourceOf, moveSourceOf, refusesDataWork } from '../../../model/data/move-source.ts';
 import { replacedIdOf, replacedKeyOf } from '../../../model/data/replaced-data.ts';
 import { isCurrent } from '../../../model/data/volumes.ts';
 import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
@@ -178,15 +178,12 @@ function remediesOf(
     ];
   }
   const { lacksBackup } = shortfall ?? {};
-  // A move back would wait for that node without a limit, and the return would wait for the move.
-  const refusesWork =
-    situation.data?.helper.ok === false && record.backups?.work?.machine === nodeNamed(to, situation)?.machine.id;
   return [
     commandStep(
       'find and fix the cause: ',
       lacksBackup ? SKEP.listBackups(cluster, lacksBackup) : SKEP.explain(cluster, service),
     ),
-    !refusesWork &&
+    !refusesDataWork(to, record, situation.data) &&
       checkMove(service, from, situation).ok &&
       commandStep('or move the current data back: ', SKEP.move(cluster, service, from)),
     returnStep('or', cluster, service, files),
