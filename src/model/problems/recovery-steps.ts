@@ -53,7 +53,7 @@ export const returnPrerequisite = ({ cluster, spec }: Pick<ClusterRecord, 'clust
   spec.spec.backups
     ? undefined
     : commandStep(
-        'first set spec.backups again, because no restore starts without it: ',
+        'first set spec.backups again, because no restore or move starts without it: ',
         SKEP.firstBackup(cluster, 'REPOSITORY'),
       );
 

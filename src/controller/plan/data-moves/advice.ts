@@ -39,7 +39,28 @@ export function moveAdvice(node: Node, held: readonly string[], situation: LiveS
     safestFirst(...leftovers.slice(0, MAX_LISTED_MOVES).flatMap((one) => one.steps)).map((step) => [step.text, step]),
   );
   const explained = leftovers.map(({ obstacle }) => obstacle);
-  return [...steps.values(), ...adviceToMove(node, held, explained, situation)];
+  const unused = unusedMoveAdvice(node, situation);
+  return [...steps.values(), ...(unused.length > 0 ? unused : adviceToMove(node, held, explained, situation))];
+}
+
+/** The steps for a node that has only the files of moves, if no service is left to verify one of those. */
+function unusedMoveAdvice(node: Node, situation: LiveSituation): readonly Advice[] {
+  const { copies, swarm, record } = situation;
+  const unused = copies.flatMap(({ source, disk, mark }) =>
+    mark === 'emptied' &&
+    disk?.node === node.member?.hostname &&
+    !swarm.services.some(({ localData }) => localData.includes(source))
+      ? source
+      : [],
+  );
+  if (unused.length === 0 || dataToMoveOn(node, situation).length > 0) return [];
+  return [
+    `deploy the service of ${unused.join(', ')} again, so that skep can verify its move`,
+    commandStep(
+      'or check whether you still need the files that the move left here: ',
+      SKEP.listReplaced(record.cluster),
+    ),
+  ];
 }
 
 /** @param explained the obstacles that have steps of their own */
@@ -64,7 +85,7 @@ function adviceToMove(
   if (pool.rollout.moveData)
     return (isEligible && backups.length > 0) || isExplained
       ? backups
-      : [...backups, 'remove what keeps the rollout from moving the data', ...alternative];
+      : [...backups, 'fix the reasons why the rollout cannot move the data', ...alternative];
   if (!isEligible) return [...backups, ...steps];
   const hasOwnSetting =
     desired.spec.spec.workers.find(({ name }) => name === pool.name)?.rollout?.moveData !== undefined;
@@ -103,7 +124,7 @@ function reunionAdvice(node: Node, situation: LiveSituation): readonly Advice[] 
     );
 }
 
-/** `skep move` is offered only with a node that can take the service, and that stays. */
+/** `skep move` is offered only with a node that can take the service, and that stays, or at least outlasts this one. */
 function manualMoveAdvice(
   node: Node,
   held: readonly string[],
@@ -118,10 +139,11 @@ function manualMoveAdvice(
       hostnameOfService(service, swarm) === node.member?.hostname &&
       (reasonUnmovable(service, service) ?? volatileReasonAmong([service])) === null,
   );
+  const stays = (other: Node): boolean => !held.includes(other.machine.id) && !isOutdatedNode(other, situation);
   const candidates = nodes
     .filter((other) => isAvailable(other) && other.pool && other.member && acceptsTasks(other.member))
-    .filter((other) => !held.includes(other.machine.id) && !isOutdatedNode(other, situation))
-    .sort((a, b) => Number(b.pool === node.pool) - Number(a.pool === node.pool));
+    .filter((other) => !other.machine.leaving && (stays(other) || node.machine.leaving))
+    .sort((a, b) => Number(stays(b)) - Number(stays(a)) || Number(b.pool === node.pool) - Number(a.pool === node.pool));
   if (movable.length === 0)
     return {
       steps: candidates.length > 0 ? [] : [newNodeAdvice(node, held, situation), 'then copy the data to that node'],

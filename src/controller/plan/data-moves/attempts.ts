@@ -2,9 +2,10 @@ import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
 import type { Move, RolloutMove } from '../../../model/data/move.ts';
 import { moveThatLeftInPlace } from '../../../model/data/move-source.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { isCurrent } from '../../../model/data/volumes.ts';
+import { copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
 import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
+import { returnPrerequisite } from '../../../model/problems/recovery-steps.ts';
 import type { Rollout } from '../../../model/record.ts';
 import { retriedAt } from '../../../model/retry.ts';
 import { reachableNode } from '../backups/data-nodes.ts';
@@ -87,15 +88,16 @@ export function failedAsideOn(node: Node, { record, copies, swarm }: LiveSituati
   })[0];
 }
 
-/** The hold on the replacement of a node with such a move. Null after `skep retry --rollout`. */
+/** The hold on the replacement of a node with such a move. Null after `skep retry --rollout`, if that phase can run. */
 export function failedAsideHold({ machine }: Node, { attempt, move }: FailedAside, situation: Situation): Hold | null {
   const { volumes, from, to } = attempt;
-  if (!isSinceRetry(attempt, situation)) return null;
+  const prerequisite = returnPrerequisite(situation.record);
+  if (!isSinceRetry(attempt, situation) && !prerequisite) return null;
   return {
     reason: 'ReplacementHeld',
     what: `replace ${machine.id}`,
     why: `${volumes.join(', ')} has moved to ${to}, but skep could not set the old files aside on ${from}: ${move.trouble}`,
-    ...clearedBy(commandStep('fix the cause, and run ', SKEP.retry(situation.record.cluster, 'rollout'))),
+    ...clearedBy(prerequisite, commandStep('fix the cause, and run ', SKEP.retry(situation.record.cluster, 'rollout'))),
     ask: 'retry',
   };
 }
@@ -121,6 +123,7 @@ export function hasLeftOnlyDownload({ from, to, volumes, why }: RolloutMove, sit
     hasOnlyDownload &&
     // Otherwise the download may be the last copy.
     reachableNode(from, situation) !== null &&
+    copiesOfSources(copies, volumes).every(({ mark }) => mark !== 'lost') &&
     !nodeNamed(from, situation)?.machine.leaving
   );
 }

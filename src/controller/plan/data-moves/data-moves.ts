@@ -9,6 +9,7 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { hostnameOf } from '../backups/disk-identity.ts';
 import { verificationsIn } from '../data/verification.ts';
 import { hasGuardedData, hasProtectedData } from '../drains/local-data.ts';
+import { manualAvailabilityHold } from '../leaving-nodes.ts';
 import { failedSourceHold } from '../moves/failed-source.ts';
 import { isMoveInProgress, runningJob } from '../moves/moves.ts';
 import { stalledMoveHold } from '../moves/unattended.ts';
@@ -34,6 +35,9 @@ export interface DataMovesPlan extends DataTurn, Partial<PartialPlan> {
   readonly order?: MoveOrder | undefined;
   readonly sources: SourceReports;
 }
+
+/** The same limit as for a phase of a move. A job can hang, or run without a break. */
+const MAX_JOB_WAIT_MS = 86_400_000;
 
 interface Source {
   readonly node: Node;
@@ -204,7 +208,8 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
   const unfinished = failedAsideOn(node, situation);
   const hold =
     operatorHold(record.cluster, node, 'replace') ??
-    (unfinished ? failedAsideHold(node, unfinished, situation) : attemptHold(node, volumes, situation));
+    (unfinished ? failedAsideHold(node, unfinished, situation) : attemptHold(node, volumes, situation)) ??
+    manualAvailabilityHold(record.cluster, node, `replace ${node.machine.id}`)[0];
   if (hold) return { isBlocked: true, holds: [hold] };
   if (unfinished)
     return {
@@ -295,7 +300,11 @@ function proceed({ node, snapshot: { pool }, destination }: Source, situation: L
       steps: forecastSteps({ ...group, to }, pool, situation),
       attempt: { volumes: group.sources, from: group.from, to },
     };
-  if (runningJob(group, situation.swarm) !== null) return waitFor(node, `a job is using a volume of ${group.service}`);
+  const job = runningJob(group, situation.swarm);
+  if (job !== null)
+    return situation.now - destination.machine.createdAt < MAX_JOB_WAIT_MS
+      ? waitFor(node, `a job is using a volume of ${group.service}`)
+      : blockedBy([job]);
   return {
     waits: [dataWait(`${group.service} moves to ${to} after the backups and requests that are due`)],
     order: { kind: 'start', service: group.service, to, limitMs: pool.rollout.maxDowntimeMs },

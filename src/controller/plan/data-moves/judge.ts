@@ -1,7 +1,7 @@
 import { agentVersionIn, isSupportedAgent } from '../../../model/agent-version.ts';
 import { backsUp, userOf } from '../../../model/data/data-users.ts';
 import { servicesInMove } from '../../../model/data/move.ts';
-import { describeDisplacement } from '../../../model/data/volume-locations.ts';
+import { describeDisplacement, nodesRunning } from '../../../model/data/volume-locations.ts';
 import { pinnedNodeFromConstraints, withPinnedNode } from '../../../model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
@@ -50,7 +50,8 @@ const userOn = ({ hostname }: Member, name: string, swarm: SwarmView): ServiceVi
       !isJob(candidate) &&
       hasProtectedData(candidate) &&
       [...candidate.localData, ...(candidate.pluginData ?? [])].some((source) => matchesMountName(name, source)) &&
-      hostnameOfService(candidate, swarm) === hostname,
+      (hostnameOfService(candidate, swarm) === hostname ||
+        ((candidate.replicas ?? 1) > 1 && nodesRunning(candidate, swarm).includes(hostname))),
   );
 
 /** The node's protected volumes and directories that no replicated service uses there. */
@@ -168,17 +169,19 @@ function groupObstaclesOf(
     displaced && describeDisplacement(name, displaced),
   ]);
   const ofVolumes = sources.map((source) => {
-    const users = running.filter(({ localData }) => localData.includes(source));
-    if (users.length === 0)
-      return (
-        !sharers.every((sharer) => isJob(sharer) || !sharer.localData.includes(source)) &&
-        `the services of ${source} have no replicas`
-      );
+    const mounting = sharers.filter(({ localData }) => localData.includes(source));
+    const isDisposable =
+      mounting.some(({ discardedData }) => discardedData?.includes(source)) || !mounting.some(hasProtectedData);
+    if (isDisposable) return false;
+    const users = running.filter((service) => mounting.includes(service));
+    if (users.length === 0) return !mounting.every(isJob) && `the services of ${source} have no replicas`;
     const isDecided = users.some((user) => user.labels[LABEL.backup] === 'none' || backsUp(userOf(user), source));
-    return (
-      !isDecided &&
-      `no backup covers ${source}: give a service that mounts it the label ${LABEL.backup}, which may be none`
-    );
+    if (isDecided) return false;
+    // Another label on a database would end its dumps.
+    const unlabelled = users.find((user) => userOf(user).backup === null);
+    return unlabelled
+      ? `no backup covers ${source}: give ${unlabelled.name} the label ${LABEL.backup}, which may be none`
+      : `no backup covers ${source}, because a dump has only the database: also mount it in a service with the label ${LABEL.backup}: files`;
   });
   return [...ofServices, ...ofVolumes].filter((obstacle) => typeof obstacle === 'string');
 }

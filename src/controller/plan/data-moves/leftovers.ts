@@ -1,13 +1,22 @@
 import { ON_SERVER, SKEP } from '../../../model/commands.ts';
+import { userOf } from '../../../model/data/data-users.ts';
 import { moveSourceOf } from '../../../model/data/move-source.ts';
 import { parseReplacedVolume, replacedIdOf, replacedKeyOf } from '../../../model/data/replaced-data.ts';
 import { describeDisplacement } from '../../../model/data/volume-locations.ts';
-import { copiesOfSources, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
+import { copiesOfSources, isCurrent, nodesOfCopies, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { type Advice, commandStep } from '../../../model/diagnosis.ts';
-import { returnStep } from '../../../model/problems/recovery-steps.ts';
+import {
+  lastBackupOfData,
+  recoverySteps,
+  returnPrerequisite,
+  returnStep,
+} from '../../../model/problems/recovery-steps.ts';
 import type { LocalDataItem } from '../../../model/swarm/local-data-item.ts';
 import { reachableNode } from '../backups/data-nodes.ts';
 import { displacementAdvice } from '../data/displacement-advice.ts';
+import { futureUsers } from '../data/users.ts';
+import { matchesMountName } from '../drains/local-data.ts';
+import { isJob } from '../drains/placement.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { hasLeftOnlyDownload } from './attempts.ts';
@@ -50,38 +59,63 @@ export function leftoverOf(
         steps: displacementAdvice(cluster, service, displaced, swarm),
       };
   }
+  const removal =
+    kind === 'volume' &&
+    commandStep(
+      `if you no longer need ${name}, remove the exited containers that mount it, and run `,
+      ON_SERVER.removeVolume(name),
+      ` on ${hostname}`,
+    );
   const canceled = record.rollout?.moves?.findLast(({ to, volumes }) => to === hostname && volumes.includes(name));
   if (canceled && hasLeftOnlyDownload(canceled, situation))
-    return { obstacle: `${name} has only the download of a canceled move from ${canceled.from}`, steps: [] };
-  const copy = copies.find(({ source, disk }) => source === name && disk?.node === hostname);
-  const isOutdated = copy?.mark === 'superseded' || copy?.mark === 'abandoned';
-  const current = nodesOfCopies(copiesOfSources(copies, [name]).filter(isCurrent));
-  if (isOutdated && current.length > 0 && !current.some((node) => reachableNode(node, situation))) {
-    const files = moveSourceOf(copy, record, swarm.services);
-    const service = files?.services[0];
     return {
-      obstacle: `${name} may be the only copy of its data, because ${current.join(', ')} is unreachable or no longer exists`,
-      steps:
-        files && service ? [returnStep(`if ${current.join(', ')} is permanently lost,`, cluster, service, files)] : [],
+      obstacle: `${name} has only the download of a canceled move from ${canceled.from}, which has the original`,
+      steps: [removal],
     };
-  }
-  // A stopped service, or a job, gets its data back with its next task.
-  const isNeeded = !isOutdated && swarm.services.some(({ localData }) => localData.includes(name));
-  const held = !isOutdated && !isNeeded && stackHeldForData(situation);
+  const copy = copies.find(({ source, disk }) => source === name && disk?.node === hostname);
+  if (copy?.mark === 'superseded' || copy?.mark === 'abandoned') return outdatedCopyOf(copy, removal, situation);
+  // A stopped service, a job, or a service that is yet to be deployed gets its data back with its next task.
+  const isNeeded = [...swarm.services.map(userOf), ...futureUsers(situation)].some(({ sources }) =>
+    sources.some((source) => matchesMountName(name, source)),
+  );
+  const held = !isNeeded && stackHeldForData(situation);
   return {
-    obstacle: isOutdated
-      ? `the service of ${name} now has its data on another node, and the copy that it left here may have writes that the current data lacks`
-      : `no replicated service on the node uses ${name}`,
+    obstacle: `no replicated service on the node uses ${name}`,
+    steps: [held ? `first resolve the hold of stack ${held.name}, which may need ${name}` : !isNeeded && removal],
+  };
+}
+
+/** Explains a copy that its services have left. Its removal is advised only while the current data is available. */
+function outdatedCopyOf(copy: VolumeCopy, removal: Advice, situation: LiveSituation): Leftover {
+  const { record, swarm, copies } = situation;
+  const { cluster } = record;
+  const name = copy.source;
+  const current = copiesOfSources(copies, [name]).filter((other) => isCurrent(other) && other.disk);
+  const isReachable = ({ disk }: VolumeCopy): boolean => reachableNode(disk?.node ?? '', situation) !== null;
+  const service = swarm.services.find((user) => !isJob(user) && user.localData.includes(name));
+  const files = moveSourceOf(copy, record, swarm.services);
+  if (current.length === 0 || current.some((other) => other.mark !== 'lost' && isReachable(other)))
+    return {
+      obstacle: `the service of ${name} now has its data on another node, and the copy that it left here may have writes that the current data lacks`,
+      steps: [
+        service &&
+          files?.isDiverged === false &&
+          returnStep(`if ${service.name} has not worked since its move,`, cluster, service.name, files),
+        removal,
+      ],
+    };
+  const nodes = nodesOfCopies(current);
+  const obstacle = `${name} may be the only copy of its data, because ${nodes.join(', ')} is unreachable or no longer has that data`;
+  if (!service) return { obstacle, steps: [] };
+  // `--lost-node` does not apply to a node that has lost only the volume.
+  const good = current.some(isReachable) ? undefined : lastBackupOfData(service, swarm.services, record.backups);
+  const backup = good && { node: nodes[0] ?? '', at: good.at };
+  const condition = `if the data on ${nodes.join(', ')} is permanently lost`;
+  return {
+    obstacle,
     steps: [
-      held && `first resolve the hold of stack ${held.name}, which may need ${name}`,
-      kind === 'volume' &&
-        !held &&
-        !isNeeded &&
-        commandStep(
-          `if you no longer need ${name}, remove the exited containers that mount it, and run `,
-          ON_SERVER.removeVolume(name),
-          ` on ${hostname}`,
-        ),
+      commandStep(`keep ${name} until ${service.name} has its data again. See `, SKEP.explain(cluster, service.name)),
+      ...(files ? [returnPrerequisite(record), ...recoverySteps(condition, cluster, service.name, backup, files)] : []),
     ],
   };
 }
