@@ -31,6 +31,8 @@ export interface MoveObservation {
   readonly isWithoutSource?: boolean;
   /** After an election, the source may yet turn out to be ready. */
   readonly isSourceUnknown?: boolean;
+  /** A deployment that was planned for the source is still running, and may yet start a service there. */
+  readonly isDeploying?: boolean;
 }
 
 export interface MovePlan {
@@ -83,7 +85,7 @@ export function planMove(previous: Move, observation: MoveObservation): MovePlan
  */
 function planService(previous: Move, observation: MoveObservation): ServiceMovePlan {
   const { service, now } = observation;
-  const move = withDowntime(previous, observation);
+  const move = withDowntime(withReplicas(previous, observation), observation);
   const planOf = (next: Move, placement: Placement | null = null): ServiceMovePlan => ({ next, placement });
   if (move.phase === 'over') return planOf(move);
   if (service === null) {
@@ -123,6 +125,16 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
 }
 
 const limitNameOf = ({ rollout }: Move): string => (rollout ? 'rollout.maxDowntime' : '--max-downtime');
+
+/** The move with the present replica counts, which may change until it stops the services. The same object if none has. */
+function withReplicas(move: Move, { service, others }: MoveObservation): Move {
+  if ((move.phase !== 'copy' && move.phase !== 'bring') || service === null) return move;
+  const counts = Object.entries(move.others ?? {}).map(
+    ([name, count]) => [name, others[name]?.replicas ?? count] as const,
+  );
+  if (service.replicas === move.replicas && counts.every(([name, count]) => move.others?.[name] === count)) return move;
+  return { ...move, replicas: service.replicas, ...(move.others && { others: Object.fromEntries(counts) }) };
+}
 
 /** The move with its downtime, once that has ended. Otherwise the same object. */
 export const withDowntime = (move: Move, observation: MoveObservation): Move =>
@@ -269,6 +281,7 @@ function planPhase(
           next: enterPhase(withoutCopy(move), 'stop', now, version === undefined ? {} : { version }),
           placement: null,
         };
+      if (phase === 'start' && observation.isDeploying) return unchanged;
       if (phase === 'start') return { next: move, placement: { home: move.to, replicas: move.replicas } };
       const final = { version, finalVersion: version };
       if (isWithoutSource && phase === 'last-copy') return transitionTo('last-bring', final);

@@ -1,5 +1,6 @@
 import { fail } from '../../../base/result.ts';
 import type { BackupsRecord } from '../../../model/data/backups.ts';
+import { declaredUserOf } from '../../../model/data/data-users.ts';
 import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isStoppedByMove, lastRequestOf, type Move, type MoveOrder, servicesInMove } from '../../../model/data/move.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
@@ -32,6 +33,9 @@ const EAGER_MS = 1_500;
 /** The delay after a phase was recorded. */
 const REQUEUE_MS = 1;
 
+/** `skep move` polls the status, which has only the last move. So a result stays this long before the next request starts. */
+const RESULT_VISIBLE_MS = 2_000;
+
 export const isMoveInProgress = (move: Move | undefined): boolean => move !== undefined && move.phase !== 'over';
 
 /**
@@ -52,7 +56,9 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
   const move = record.backups?.move && withoutEmptied(record.backups.move);
   if (move && isMoveInProgress(move)) {
     const observed = withReceived(withObservation(move, situation), situation);
-    const updatedMove = desired.spec.spec.backups
+    // Without its source, a cancellation would start nothing, and the record of the final snapshot would be dropped.
+    const mayContinue = desired.spec.spec.backups || isFinishingWithoutSource(observed, situation);
+    const updatedMove = mayContinue
       ? applyLimits(applyOrder(applyCancellation(observed, record.intents, now), order, now), situation)
       : cancelMove(observed, now, 'spec.backups was removed from the cluster spec');
     return updatedMove === observed ? advanceMove(observed, situation, order) : recordPhase(updatedMove, situation);
@@ -70,9 +76,10 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
   const request = work
     ? undefined
     : record.intents.find((intent) => intent.kind === 'move' && intent.at > lastRequestOf(move));
-  return request
-    ? { steps: [], nextRecord: { move: startMove(request, situation) }, requeueAfterMs: REQUEUE_MS }
-    : null;
+  if (!request) return null;
+  return move && request.at < move.since && Math.abs(now - move.since) < RESULT_VISIBLE_MS
+    ? { steps: [], nextRecord: { move }, requeueAfterMs: POLL_MS.running }
+    : { steps: [], nextRecord: { move: startMove(request, situation) }, requeueAfterMs: REQUEUE_MS };
 }
 
 /** The move with the labelled volumes that its destination lists, so that their deletion before the switch is noticed. */
@@ -221,8 +228,8 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
   const isRoundOver = move.phase === 'bring' && result?.problem === null;
   if (isRoundOver && move.rounds > 0 && order?.kind === 'postpone-stop')
     return recordPhase(postpone(move, situation.now, order.why), situation);
-  // A round of copying does not end, and so the service does not stop, before the images are checked.
-  const isWaiting = isRoundOver && (images.isPending || order?.kind === 'wait');
+  // A round of copying does not end, and so the service does not stop, before the images are checked and a deployment has ended.
+  const isWaiting = isRoundOver && (images.isPending || order?.kind === 'wait' || isDeploying(move, situation));
   const observation = observeMove(move, situation, isWaiting ? null : result);
   const { next, placement, others } = planMove(problem ? { ...move, trouble: problem } : move, observation);
   const reason = `${move.service} is moving to ${move.to} with its data`;
@@ -286,13 +293,33 @@ function observeMove(move: Move, situation: LiveSituation, result: MoveObservati
     result,
     isWithoutSource: isFinishingWithoutSource(move, situation),
     isSourceUnknown: isSourceUnknown(move, situation),
+    isDeploying: isDeploying(move, situation),
     obstacle:
       reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ??
       newVolumeUser(move, swarm) ??
-      newVolume(move, movingServices) ??
+      newVolume(move, movingServices, situation) ??
       runningJob(move, swarm) ??
-      volatileReasonAmong(movingServices),
+      jobSinceStop(move, situation) ??
+      volatileReasonAmong(movingServices) ??
+      (move.phase === 'bring' && result ? reasonNoLongerMovable(move, situation) : null),
   };
+}
+
+/** Whether a stack that mounts a volume of the move is being submitted to Docker. That overwrites the pins of its services. */
+const isDeploying = ({ sources }: Move, { stacks }: LiveSituation): boolean =>
+  stacks.some(({ name, inProgress, desired }) => {
+    if (inProgress?.kind !== 'deploy') return false;
+    // The files may have become unreadable since the deployment started.
+    if (!desired?.ok) return true;
+    return desired.value.services.some((service) =>
+      declaredUserOf(name, service).sources.some((one) => sources.includes(one)),
+    );
+  });
+
+/** Why the move could not start now, or null. The copy may take hours, during which constraints and free capacity change. */
+function reasonNoLongerMovable({ service, to }: Move, situation: LiveSituation): string | null {
+  const checked = checkMove(service, to, situation);
+  return checked.ok ? null : checked.problem;
 }
 
 /**
@@ -307,13 +334,29 @@ function newVolumeUser(move: Move, { services }: SwarmView): string | null {
     : null;
 }
 
-/** Why the move must not continue, if a release has given one of its services data that would stay behind. Otherwise null. */
-function newVolume({ sources }: Move, services: readonly ServiceView[]): string | null {
-  for (const { name, localData } of services) {
-    const added = localData.find((source) => !sources.includes(source));
-    if (added) return `${name} started using ${added} during the move; repeat the move to take that data too`;
+/**
+ * Why the move must not continue, if one of its services or jobs has got data that would stay behind. Otherwise null. A
+ * job's own volume exists only once it has run.
+ */
+function newVolume(move: Move, services: readonly ServiceView[], situation: LiveSituation): string | null {
+  const items = situation.nodes.find(({ member }) => member?.hostname === move.from)?.machine.localData ?? [];
+  for (const service of [...services, ...jobsInMove(move, situation.swarm)]) {
+    const added = service.localData.find(
+      (source) => !move.sources.includes(source) && (!isJob(service) || items.some(({ name }) => name === source)),
+    );
+    if (added) return `${service.name} started using ${added} during the move; repeat the move to take that data too`;
   }
   return null;
+}
+
+/** Why the move must not continue, if a job has run unseen since the stop, for example for swarm-cronjob. Otherwise null. */
+function jobSinceStop(move: Move, { swarm, now }: LiveSituation): string | null {
+  const job = jobsInMove(move, swarm).find(({ deployment }) => {
+    const endedAt = deployment?.run?.endedAt ?? 0;
+    // A node whose clock is ahead must not cancel every move.
+    return endedAt > (move.stoppedAt ?? now) && endedAt <= now;
+  });
+  return job ? `job ${job.name} ran on a volume of ${move.service} during the final copy; repeat the move` : null;
 }
 
 /**
