@@ -2,6 +2,8 @@ import { Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
+import type { Move } from '../../model/data/move.ts';
+import type { ClusterView } from '../../model/observed.ts';
 import { type AddCommand, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
@@ -14,6 +16,22 @@ interface Flags extends PathFlags {
 }
 
 const DEFAULT_MAX_DOWNTIME_MS = 5 * 60_000;
+
+/** The step of the prompt that cancels a move. */
+function describeCancellation(
+  service: string,
+  { from, to, finalVersion, copied }: Move,
+  { swarm }: ClusterView,
+): string {
+  const members = swarm.ok ? swarm.value?.members : undefined;
+  if (!members || members.some(({ hostname, state }) => hostname === from && state !== 'down'))
+    return `cancel the move, and run ${service} on ${from} with its current data. If it has been switched to ${to} by then, move it back`;
+  const snapshot =
+    finalVersion !== undefined && copied
+      ? `. If it is permanently lost, only the snapshot ${copied.id} has every write. Without this cancellation, skep starts ${service} on ${to} with that data`
+      : '';
+  return `cancel the move, which leaves ${service} down until ${from} is back${snapshot}`;
+}
 
 export const addMove: AddCommand = ({ register, context, action }) => {
   const command = register('move', { runs: 'onLeader', service: { ifAmbiguous: 'refuse', staysInProject: true } })
@@ -39,35 +57,41 @@ export const addMove: AddCommand = ({ register, context, action }) => {
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, service: string, node: string, flags: Flags) => {
-      const [{ withCluster }, { queueIntent }, { mayMove }, { waitForMove }, { servicesInMove }] = await Promise.all([
-        import('../intents/with-cluster.ts'),
-        import('../intents/submit-intent.ts'),
-        import('../../controller/plan/moves/may-move.ts'),
-        import('../wait/wait-for-move.ts'),
-        import('../../model/data/move.ts'),
-      ]);
+      const [{ withCluster }, { queueIntent }, { mayMove }, { waitForMove }, { lastRequestOf, servicesInMove }] =
+        await Promise.all([
+          import('../intents/with-cluster.ts'),
+          import('../intents/submit-intent.ts'),
+          import('../../controller/plan/moves/may-move.ts'),
+          import('../wait/wait-for-move.ts'),
+          import('../../model/data/move.ts'),
+        ]);
       const paths = pathsOf(flags, context);
       const limitMs = flags.away ?? flags.maxDowntime;
       const intent = { kind: 'move', reason: null, until: null, service, to: node, limitMs } as const;
-      return withCluster(name, paths, context, async ({ view, observe, status }) => {
+      return withCluster(name, paths, context, async ({ view, observe }) => {
         const { record } = view;
-        const { move } = status.status;
-        const isInProgress = move && [move.service, ...(move.with ?? [])].includes(service);
-        if (isInProgress && move.from === node && ['Copying', 'Away'].includes(move.state)) {
-          await confirmSteps(
-            {
-              name,
-              steps: [`cancel the move, and run ${service} on ${node} with its current data`],
-              confirmation: flags.yesIKnow,
-            },
-            context,
-          );
-          await queueIntent(name, { ...intent, service: move.service }, paths, context);
-          const since = Date.parse(move.askedAt);
-          return waitForMove(
-            { name, service: move.service, replicas: 1, since, statusDir: paths.status, isCancelled: true },
-            context,
-          );
+        const { move } = record.backups ?? {};
+        if (move && move.phase !== 'over' && servicesInMove(move).includes(service)) {
+          const { replicas, asked: since, why } = move;
+          const awaited = { name, service: move.service, replicas, since, statusDir: paths.status };
+          // A second request would run after this move, and replace its result.
+          if (move.to === node && why === undefined) {
+            const limit = describeDuration(move.limitMs);
+            printStderr(context, `${service} is already moving to ${node}, with a downtime limit of ${limit}.`);
+            return waitForMove(awaited, context);
+          }
+          if (move.from === node && move.phase !== 'aside') {
+            if (why === undefined) {
+              const queued = record.intents.filter(({ kind, at }) => kind === 'move' && at > lastRequestOf(move));
+              const steps = [
+                describeCancellation(service, move, view),
+                ...queued.map((one) => `drop the queued move of ${one.service} to ${one.to}`),
+              ];
+              await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
+              await queueIntent(name, { ...intent, service: move.service }, paths, context);
+            }
+            return waitForMove({ ...awaited, isCancelled: true }, context);
+          }
         }
         if (!record.spec.spec.backups)
           throw badInput(
