@@ -121,14 +121,19 @@ function needsPermanentPin(user: DataUser, { group, groupNodes, nodes }: DataNod
   const isPinnedByGroup =
     groupNodes.length <= 1 &&
     group.members.some((member) => isPermanentlyPinned(member, liveServiceOf(member, change)));
-  // A renamed service stays where a move or a restore has pinned its predecessor.
+  // A renamed service stays where a move or a restore has pinned its predecessor. During a rollout, so does one that was
+  // removed and added again, because the other node of its move would give it an empty volume.
+  const isRollingOut = change.situation.record.rollout?.surgeFor !== undefined;
   const inheritsPin =
     !service &&
     nodes.length === 1 &&
     !user.isJob &&
     pinnedNodeFromConstraints(user) === null &&
     copiesOfSources(change.copies, user.writes).some(
-      (copy) => isCurrent(copy) && copy.isPinned && !change.future.some(({ name }) => copy.users.includes(name)),
+      (copy) =>
+        isCurrent(copy) &&
+        copy.isPinned &&
+        (isRollingOut || !change.future.some(({ name }) => copy.users.includes(name))),
     );
   return isPinnedByGroup || inheritsPin || isPermanentlyPinned(user, service);
 }

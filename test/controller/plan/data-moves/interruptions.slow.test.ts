@@ -61,18 +61,13 @@ describe('a rollout with moveData', () => {
     expect(shop.moved()).toEqual(['shop_rows']);
   });
 
-  it('finishes after the advised edit, if a moved service is removed and added again without its pin', async () => {
+  it('finishes if a moved service is removed and added again, because it gets its pin back', async () => {
     const shop = await aShop(DATABASE, 1);
     shop.commit('second');
     await shop.untilPhase('over');
     shop.commit('second', {}, {}, EDGE);
     expect(await shop.untilHeld()).toMatchObject([{ why: expect.stringContaining('no service uses the data') }]);
     shop.commit('second');
-    await shop.until(() => shop.status().holds.length === 0);
-    expect(await shop.untilHeld()).toMatchObject([
-      { reason: 'LocalDataHeld', why: expect.stringContaining('no longer pinned: add skep.data: home') },
-    ]);
-    shop.commit('second', {}, {}, PINNED);
     await shop.untilReady();
     expect(shop.moved()).toEqual(['shop_rows']);
   });
