@@ -11,7 +11,7 @@ import { isJob, occupiesNode } from '../drains/placement.ts';
 import { jobsInMove, servicesSharingVolumes } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
-import { nodeNamed } from './users.ts';
+import { futureUsers, nodeNamed } from './users.ts';
 
 /**
  * Any update runs a one-shot job again, so moves and restores do not update the jobs that share a volume. A job follows the
@@ -50,6 +50,17 @@ export const isJobStranded = (service: ServiceView, situation: LiveSituation): b
   isJobLeftBehind(service, situation) &&
   situation.swarm.tasks.some((task) => task.serviceId === service.id && task.nodeId === null && occupiesNode(task));
 
+/** Whether the job's own constraint names a node that its data has left, until the deployment of its files changes that. */
+function awaitsNewConstraint(service: ServiceView, situation: LiveSituation): boolean {
+  if (!lacksPinConstraint(service) || pinOf(service.labels).length > 0) return false;
+  const node = pinnedNodeFromConstraints(service);
+  const copies = copiesOfSources(currentCopies(situation), service.localData);
+  return (
+    copies.some((copy) => copy.disk?.node === node && !isCurrent(copy)) &&
+    futureUsers(situation).some((user) => user.name === service.name && pinnedNodeFromConstraints(user) !== node)
+  );
+}
+
 /**
  * Whether a scheduled job must not start, because it would write to data that a move is about to replace, or has
  * replaced, or to an empty volume. Jobs still run during the first round of a move, which may take hours.
@@ -60,5 +71,9 @@ export function mustJobWait(service: ServiceView, situation: LiveSituation): boo
   if (isCatchingUp && jobsInMove(move, situation.swarm).includes(service)) return true;
   // A rollout moves only groups whose jobs can be pinned. Any other job might wait forever.
   const isRollingOut = situation.record.rollout?.surgeFor !== undefined;
-  return isJobLeftBehind(service, situation) || (isRollingOut && isJobAdrift(service, situation));
+  return (
+    isJobLeftBehind(service, situation) ||
+    awaitsNewConstraint(service, situation) ||
+    (isRollingOut && isJobAdrift(service, situation))
+  );
 }

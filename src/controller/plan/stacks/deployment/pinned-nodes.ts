@@ -1,5 +1,5 @@
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
-import { lacksPinConstraint } from '../../../../model/policy/pinned-node.ts';
+import { lacksPinConstraint, pinnedNodeFromConstraints } from '../../../../model/policy/pinned-node.ts';
 import { changeOf } from '../../data/change.ts';
 import { isJobAdrift, isJobLeftBehind, isJobStranded } from '../../data/jobs-on-data.ts';
 import { placementOf } from '../../data/placement.ts';
@@ -43,7 +43,11 @@ export function servicesAwaitingPin(stack: StackSituation): readonly string[] {
   const change = changeOf(stack);
   return unpinned.flatMap((service) => {
     const user = change.declared.find(({ name }) => name === service.name);
-    const placement = user && placementOf(service, user, change, true);
+    const job = liveServices.find((live) => live.name === service.name && isJobLeftBehind(live, situation));
+    const placement = user && placementOf(service, user, change, !job);
+    // A job gets no permanent pin from a service that its own constraint keeps on the node.
+    if (job && placement?.nodes.length === 1 && placement.nodes[0] !== pinnedNodeFromConstraints(job))
+      return service.name;
     // No pin is needed if the engine reports that the volume is not local data.
     const isUndecided = service.data?.hasHome && placement?.findings.some(({ isFinal }) => isFinal);
     return placement?.home !== undefined || isUndecided ? service.name : [];
