@@ -100,10 +100,10 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         // A busy manager may have missed the first request.
         const { swarm } = view.swarm.ok ? view : await observe();
         if (!swarm.ok || !swarm.value) throw badInput(`the swarm of ${name} does not respond`);
-        const { recordedCopies } = await import('../../model/data/legacy-volumes.ts');
-        const { describeDisplacement, withDisplacements } = await import('../../model/data/volume-locations.ts');
+        const { withRecordedDisplacements } = await import('../../model/data/recorded-displacements.ts');
+        const { describeDisplacement } = await import('../../model/data/volume-locations.ts');
         const { withReportedDirectories } = await import('../../model/data/volatile-data.ts');
-        const current = withDisplacements(swarm.value, recordedCopies(record, swarm.value.services));
+        const current = withRecordedDisplacements(swarm.value, record);
         const movable = mayMove(service, node, withReportedDirectories(current, record.backups));
         if (!movable.ok) throw badInput(movable.problem);
         const { from, sources, replicas } = movable.value;

@@ -1,6 +1,5 @@
 import { ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../model/commands.ts';
-import { recordedCopies } from '../../model/data/legacy-volumes.ts';
-import { withDisplacements } from '../../model/data/volume-locations.ts';
+import { withRecordedDisplacements } from '../../model/data/recorded-displacements.ts';
 import type { Desired } from '../../model/desired.ts';
 import { commandStep, losingData, remediedBy } from '../../model/diagnosis.ts';
 import { isDiskLow, isInotifyLow } from '../../model/hosts/host-limits.ts';
@@ -77,9 +76,9 @@ const swarmOf = ({ swarm }: Observed) => (swarm.ok ? swarm.value : null);
 function dataNotices(observed: Observed, desired: Desired | null, record: ClusterRecord | null): Notice[] {
   const listedSwarm = swarmOf(observed);
   if (listedSwarm === null) return [];
-  const swarm = withDisplacements(listedSwarm, recordedCopies(record, listedSwarm.services));
+  const swarm = withRecordedDisplacements(listedSwarm, record);
   return [
-    ...displacedVolumeNotices(swarm, observed.cluster, record?.backups?.move),
+    ...displacedVolumeNotices(swarm, observed.cluster),
     ...sharedVolumeNotices(
       swarm,
       observed.infrastructure.ok ? observed.infrastructure.value.machines : [],

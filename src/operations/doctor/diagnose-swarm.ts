@@ -2,8 +2,7 @@ import { CliError } from '../../base/exit.ts';
 import { ok, type Result } from '../../base/result.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import { SKEP } from '../../model/commands.ts';
-import { recordedCopies } from '../../model/data/legacy-volumes.ts';
-import { withDisplacements } from '../../model/data/volume-locations.ts';
+import { withRecordedDisplacements } from '../../model/data/recorded-displacements.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { CheckedServer, SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
 import type { ClusterName, NodeId } from '../../model/ids.ts';
@@ -106,7 +105,7 @@ async function collectSwarmInspection(
       engine?.nodeId && items ? [[engine.nodeId, items] as const] : [],
     ),
   );
-  const view = withDisplacements(swarm.value, recordedCopies(storedRecord, swarm.value.services));
+  const view = withRecordedDisplacements(swarm.value, storedRecord);
   return ok({
     swarm: view,
     self,

@@ -3,8 +3,7 @@ import { createGate } from '../../base/gate.ts';
 import { ok, type Result } from '../../base/result.ts';
 import { createEngine } from '../../docker/engine.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
-import { recordedCopies } from '../../model/data/legacy-volumes.ts';
-import { withDisplacements } from '../../model/data/volume-locations.ts';
+import { withRecordedDisplacements } from '../../model/data/recorded-displacements.ts';
 import { HOST_CHECKS, skipAll } from '../../model/hosts/skipped-check.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { CheckedServer, SwarmInspection } from '../../model/hosts/swarm-inspection.ts';
@@ -127,7 +126,7 @@ export async function inspectSwarm(
   });
   return ok({
     self: survey.value.self,
-    swarm: withDisplacements(withExpectedExits(swarm, record?.deployments), recordedCopies(record, swarm.services)),
+    swarm: withRecordedDisplacements(withExpectedExits(swarm, record?.deployments), record),
     managedBy,
     networks,
     faults,
