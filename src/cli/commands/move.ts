@@ -1,9 +1,10 @@
 import { Option } from 'commander';
-import { badInput } from '../../base/exit.ts';
+import { badInput, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Move } from '../../model/data/move.ts';
 import type { ClusterView } from '../../model/observed.ts';
+import type { Intent } from '../../model/record.ts';
 import { type AddCommand, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
@@ -33,6 +34,9 @@ function describeCancellation(
   return `cancel the move, which leaves ${service} down until ${from} is back${snapshot}`;
 }
 
+/** The step of the prompt for a request that a cancellation ends too. */
+const describeDrop = ({ service, to }: Intent): string => `drop the queued move of ${service} to ${to}`;
+
 export const addMove: AddCommand = ({ register, context, action }) => {
   const command = register('move', { runs: 'onLeader', service: { ifAmbiguous: 'refuse', staysInProject: true } })
     .description(
@@ -57,20 +61,31 @@ export const addMove: AddCommand = ({ register, context, action }) => {
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, service: string, node: string, flags: Flags) => {
-      const [{ withCluster }, { queueIntent }, { mayMove }, { waitForMove }, { lastRequestOf, servicesInMove }] =
-        await Promise.all([
-          import('../intents/with-cluster.ts'),
-          import('../intents/submit-intent.ts'),
-          import('../../controller/plan/moves/may-move.ts'),
-          import('../wait/wait-for-move.ts'),
-          import('../../model/data/move.ts'),
-        ]);
+      const [
+        { withCluster },
+        { queueIntent },
+        { hostnameOfService, mayMove },
+        { waitForMove },
+        { lastRequestOf, servicesInMove },
+      ] = await Promise.all([
+        import('../intents/with-cluster.ts'),
+        import('../intents/submit-intent.ts'),
+        import('../../controller/plan/moves/may-move.ts'),
+        import('../wait/wait-for-move.ts'),
+        import('../../model/data/move.ts'),
+      ]);
       const paths = pathsOf(flags, context);
       const limitMs = flags.away ?? flags.maxDowntime;
       const intent = { kind: 'move', reason: null, until: null, service, to: node, limitMs } as const;
-      return withCluster(name, paths, context, async ({ view, observe }) => {
+      return withCluster(name, paths, context, async ({ view, observe, status }) => {
         const { record } = view;
         const { move } = record.backups ?? {};
+        const queued = record.intents.filter(({ kind, at }) => kind === 'move' && at > lastRequestOf(move));
+        if (status.status.phase === 'Paused')
+          printStderr(
+            context,
+            `${name} is paused, so a move or its cancellation waits. To resume: ${record.spec.spec.paused ? 'remove spec.paused' : SKEP.resume(name)}`,
+          );
         if (move && move.phase !== 'over' && servicesInMove(move).includes(service)) {
           const { replicas, asked: since, why } = move;
           const awaited = { name, service: move.service, replicas, since, statusDir: paths.status };
@@ -81,16 +96,18 @@ export const addMove: AddCommand = ({ register, context, action }) => {
             return waitForMove(awaited, context);
           }
           if (move.from === node && move.phase !== 'aside') {
-            if (why === undefined) {
-              const queued = record.intents.filter(({ kind, at }) => kind === 'move' && at > lastRequestOf(move));
-              const steps = [
-                describeCancellation(service, move, view),
-                ...queued.map((one) => `drop the queued move of ${one.service} to ${one.to}`),
-              ];
-              await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
-              await queueIntent(name, { ...intent, service: move.service }, paths, context);
-            }
-            return waitForMove({ ...awaited, isCancelled: true }, context);
+            if (why !== undefined) return waitForMove({ ...awaited, isCancelled: true }, context);
+            const steps = [describeCancellation(service, move, view), ...queued.map(describeDrop)];
+            await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
+            const requestedAt = context.clock.now();
+            await queueIntent(name, { ...intent, service: move.service }, paths, context);
+            const code = await waitForMove({ ...awaited, isCancelled: true }, context);
+            if (code === EXIT.success || context.signal.aborted) return code;
+            const latest = (await observe()).record.backups?.move;
+            const hasSwitched = latest?.why === undefined && (latest?.phase === 'aside' || latest?.phase === 'over');
+            if (latest?.to !== node && !(hasSwitched && lastRequestOf(latest) < requestedAt)) return code;
+            printStderr(context, `${service} moves back to ${node}.`);
+            return waitForMove({ ...awaited, since: requestedAt }, context);
           }
         }
         if (!record.spec.spec.backups)
@@ -104,6 +121,19 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         const { describeDisplacement } = await import('../../model/data/volume-locations.ts');
         const { withReportedDirectories } = await import('../../model/data/volatile-data.ts');
         const current = withRecordedDisplacements(swarm.value, record);
+        const live = current.services.find((one) => one.name === service);
+        const request = queued.findLast((one) => one.service === service);
+        if (live && request) {
+          const isCancelled = hostnameOfService(live, current) === node;
+          if (request.to === node) printStderr(context, `${service} already has a queued request for ${node}.`);
+          else if (isCancelled) {
+            const steps = queued.filter(({ at }) => at >= request.at).map(describeDrop);
+            await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
+            await queueIntent(name, intent, paths, context);
+          }
+          const awaited = { name, service, replicas: live.replicas ?? 1, since: request.at, statusDir: paths.status };
+          if (request.to === node || isCancelled) return waitForMove({ ...awaited, isCancelled }, context);
+        }
         const movable = mayMove(service, node, withReportedDirectories(current, record.backups));
         if (!movable.ok) throw badInput(movable.problem);
         const { from, sources, replicas } = movable.value;

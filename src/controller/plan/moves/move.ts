@@ -33,6 +33,8 @@ export interface MoveObservation {
   readonly isSourceUnknown?: boolean;
   /** A deployment that was planned for the source is still running, and may yet start a service there. */
   readonly isDeploying?: boolean;
+  /** The service was removed, and the record has the destination's copy as the only current one. */
+  readonly isDelivered?: boolean;
 }
 
 export interface MovePlan {
@@ -88,11 +90,7 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
   const move = withDowntime(withReplicas(previous, observation), observation);
   const planOf = (next: Move, placement: Placement | null = null): ServiceMovePlan => ({ next, placement });
   if (move.phase === 'over') return planOf(move);
-  if (service === null) {
-    if (move.phase !== 'aside') return planOf(enterPhase(move, 'over', now, { why: 'the service was removed' }));
-    // The data has moved, and a sharer or a renamed service may be running on it.
-    return planOf(observation.result ? afterCleanup(move, observation.result, now) : move);
-  }
+  if (service === null) return planOf(afterRemoval(move, observation));
   // An operator may have pinned the service to the destination by hand, without its data.
   const isSwitchedOver = service.home === move.to && move.isWhole === true;
   // The phase `aside` can be repeated days later, when the service may have been scaled down on purpose.
@@ -122,6 +120,15 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
     );
   if (mayReturn && observation.obstacle !== null) return planOf(cancelMove(move, now, observation.obstacle));
   return planPhase(move, observation, service);
+}
+
+/** The next state of a move whose service was removed or renamed. Its cleanup needs only the volumes. */
+function afterRemoval(move: Move, { result, isDelivered, now }: MoveObservation): Move {
+  if (move.phase === 'aside' || move.phase === 'tidy') return result ? afterCleanup(move, result, now) : move;
+  const { why: _, ...switchedMove } = move;
+  if (move.isWhole && isDelivered) return enterPhase(switchedMove, 'aside', now);
+  // With a complete copy, the service may have run on the destination unseen, so both copies stay.
+  return enterPhase(move, move.isWhole ? 'over' : 'tidy', now, { why: 'the service was removed' });
 }
 
 const limitNameOf = ({ rollout }: Move): string => (rollout ? 'rollout.maxDowntime' : '--max-downtime');

@@ -3,6 +3,7 @@ import type { BackupsRecord } from '../../../model/data/backups.ts';
 import { declaredUserOf } from '../../../model/data/data-users.ts';
 import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isStoppedByMove, lastRequestOf, type Move, type MoveOrder, servicesInMove } from '../../../model/data/move.ts';
+import { copiesOfSources, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
@@ -59,7 +60,7 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
     // Without its source, a cancellation would start nothing, and the record of the final snapshot would be dropped.
     const mayContinue = desired.spec.spec.backups || isFinishingWithoutSource(observed, situation);
     const updatedMove = mayContinue
-      ? applyLimits(applyOrder(applyCancellation(observed, record.intents, now), order, now), situation)
+      ? applyLimits(applyOrder(applyCancellation(observed, situation), order, now), situation)
       : cancelMove(observed, now, 'spec.backups was removed from the cluster spec');
     return updatedMove === observed ? advanceMove(observed, situation, order) : recordPhase(updatedMove, situation);
   }
@@ -79,7 +80,14 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
   if (!request) return null;
   return move && request.at < move.since && Math.abs(now - move.since) < RESULT_VISIBLE_MS
     ? { steps: [], nextRecord: { move }, requeueAfterMs: POLL_MS.running }
-    : { steps: [], nextRecord: { move: startMove(request, situation) }, requeueAfterMs: REQUEUE_MS };
+    : { steps: [], nextRecord: { move: startRequestedMove(request, situation) }, requeueAfterMs: REQUEUE_MS };
+}
+
+/** The initial state of an operator's move. One that was canceled while it was queued has nothing to clean up. */
+function startRequestedMove(request: Intent, situation: LiveSituation): Move {
+  const move = startMove(request, situation);
+  const canceled = applyCancellation(move, situation);
+  return canceled === move ? move : { ...canceled, phase: 'over' };
 }
 
 /** The move with the labelled volumes that its destination lists, so that their deletion before the switch is noticed. */
@@ -97,9 +105,12 @@ function withReceived(move: Move, { nodes }: LiveSituation): Move {
  * if there is no such request, or it is too late: the service has switched to the destination, or the move is already
  * canceled or over.
  */
-function applyCancellation(move: Move, intents: readonly Intent[], now: number): Move {
-  const { service, from, rollout } = move;
-  const cancelRequest = intents.find(
+function applyCancellation(move: Move, { record, swarm, now }: LiveSituation): Move {
+  const { service, from, to, isWhole, rollout } = move;
+  // The switch is observed before the next phase is recorded. The request then stays queued as a move back.
+  if (isWhole && swarm.services.some((one) => one.name === service && pinnedNodeFromConstraints(one) === to))
+    return move;
+  const cancelRequest = record.intents.find(
     (intent) =>
       intent.kind === 'move' && intent.service === service && intent.to === from && intent.at > lastRequestOf(move),
   );
@@ -294,6 +305,7 @@ function observeMove(move: Move, situation: LiveSituation, result: MoveObservati
     isWithoutSource: isFinishingWithoutSource(move, situation),
     isSourceUnknown: isSourceUnknown(move, situation),
     isDeploying: isDeploying(move, situation),
+    isDelivered: service === null && isDelivered(move, situation),
     obstacle:
       reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ??
       newVolumeUser(move, swarm) ??
@@ -304,6 +316,9 @@ function observeMove(move: Move, situation: LiveSituation, result: MoveObservati
       (move.phase === 'bring' && result ? reasonNoLongerMovable(move, situation) : null),
   };
 }
+
+const isDelivered = ({ sources, to }: Move, { copies }: LiveSituation): boolean =>
+  nodesOfCopies(copiesOfSources(copies, sources).filter(isCurrent)).join() === to;
 
 /** Whether a stack that mounts a volume of the move is being submitted to Docker. That overwrites the pins of its services. */
 const isDeploying = ({ sources }: Move, { stacks }: LiveSituation): boolean =>
