@@ -30,13 +30,22 @@ const stacksOf = (services: readonly ServiceView[], situation: LiveSituation): r
 export const stackHeldForData = (situation: LiveSituation): StackState | undefined =>
   situation.facts.isForecast ? undefined : stackStatesIn(situation).find(({ dataHold }) => dataHold);
 
+/** How long after its monitor period a service may keep a temporary pin. A move replaces one that stays longer. */
+const MAX_UNPIN_DELAY_MS = 10 * 60_000;
+
+/** A job keeps its pin until the next deployment. */
+function isAboutToBeUnpinned(service: ServiceView, { record, now }: LiveSituation): boolean {
+  const { startedAt, monitorMs = 0 } = service.deployment ?? {};
+  const ageMs = now - (startedAt ?? record.rollout?.startedAt ?? now);
+  return LABEL.pin in service.labels && !isJob(service) && ageMs < monitorMs + MAX_UNPIN_DELAY_MS;
+}
+
 /** Describes work that is changing the services of these volumes, so that they cannot be judged now. Otherwise null. */
 export function changeInProgress(volumes: readonly string[], situation: LiveSituation): string | null {
   const services = situation.swarm.services.filter(({ localData }) => localData.some((name) => volumes.includes(name)));
   const stopped = services.find((service) => isStoppedBySkep(service, situation));
   if (stopped) return `${stopped.name} is stopped for a backup or restore`;
-  // A job keeps its pin until the next deployment.
-  const hasTemporaryPin = services.some((service) => LABEL.pin in service.labels && !isJob(service));
+  const hasTemporaryPin = services.some((service) => isAboutToBeUnpinned(service, situation));
   // While a service is being renamed, none mounts its volume.
   const recordedStacks = copiesOfSources(situation.copies, volumes).map(({ stack }) => stack);
   const stack = stacksNamed([...services.map(stackNameOf), ...recordedStacks], situation).find(
