@@ -98,10 +98,11 @@ export function localDataAdvice(
 }
 
 /**
- * Whether a second node has the files of an unverified move, or is receiving a final copy. The label on a service or the
- * setting on a pool would discard those too.
+ * Whether a second node has the files of an unverified move, is receiving a final copy, or may have the rest of the data
+ * that a rollout is moving. The label on a service or the setting on a pool would discard those too.
  */
 export const hasMoveSource = ({ copies, record, swarm }: Situation): boolean =>
+  record.rollout?.moves?.some(({ why }) => why === undefined) ||
   (record.backups?.move !== undefined && isStoppedByMove(record.backups.move)) ||
   copies.some((copy) => moveSourceOf(copy, record, swarm?.services ?? []));
 
@@ -219,7 +220,8 @@ interface ServiceData extends LocalDataItem {
 
 /**
  * The data that removing this machine would destroy. This is the data on the disk, plus the data used by the node's
- * tasks, because a task may have started after the engine was queried.
+ * tasks, because a task may have started after the engine was queried. If the listing is stale, a service that is pinned
+ * to the node counts too, because a move may have delivered its data since.
  */
 export function protectedDataOn(
   machine: Machine,
@@ -230,7 +232,7 @@ export function protectedDataOn(
   const items = machine.dataForRemoval ?? machine.localData;
   const protectedData = protectedDataOf(items ?? [], services);
   if (member === null || swarm === null) return protectedData;
-  const free = (items ?? []).filter(({ kind }) => kind === 'free');
+  const free = (items ?? []).filter((item) => isFree(item, services));
   const usedByTasks = services.flatMap((service): readonly ServiceData[] => {
     const { id, name, localData } = service;
     const unlisted = localData.filter(
@@ -238,7 +240,11 @@ export function protectedDataOn(
         isProtectedSource(service, data) &&
         ![...free, ...protectedData].some((item) => matchesMountName(item.name, data)),
     );
-    if (unlisted.length === 0 || !tasksOn(member.id, swarm).some(({ serviceId }) => serviceId === id)) return [];
+    if (unlisted.length === 0) return [];
+    const isHere =
+      (machine.hasStaleListing && pinnedNodeFromConstraints(service) === member.hostname) ||
+      tasksOn(member.id, swarm).some(({ serviceId }) => serviceId === id);
+    if (!isHere) return [];
     return unlisted.map((data) => ({ kind: data.startsWith('/') ? 'folder' : 'volume', name: data, service: name }));
   });
   return [...protectedData, ...usedByTasks];
@@ -251,7 +257,7 @@ export function protectedDataOn(
  */
 function protectedDataOf(items: readonly LocalDataItem[], services: readonly ServiceView[]): readonly ServiceData[] {
   return items.flatMap((item): readonly ServiceData[] => {
-    if (item.kind === 'free') return [];
+    if (isFree(item, services)) return [];
     if (item.kind === 'container') return [item];
     const sourcesOf = ({ localData, pluginData = [] }: ServiceView) =>
       [...localData, ...pluginData].filter((data) => matchesMountName(item.name, data));
@@ -263,6 +269,12 @@ function protectedDataOf(items: readonly LocalDataItem[], services: readonly Ser
     const protectedUser = protectedUsers.find((service) => !isIdle(service)) ?? protectedUsers[0];
     return protectedUser ? [{ ...item, service: protectedUser.name }] : users.length > 0 ? [] : [item];
   });
+}
+
+/** A move creates a volume without the labels of its mounts, so there the mounts say whether it is disposable. */
+function isFree({ kind, name, isReceived }: LocalDataItem, services: readonly ServiceView[]): boolean {
+  const users = isReceived ? services.filter(({ localData }) => localData.includes(name)) : [];
+  return kind === 'free' || (users.length > 0 && users.every(({ discardedData }) => discardedData?.includes(name)));
 }
 
 /**
