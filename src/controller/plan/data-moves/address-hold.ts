@@ -2,9 +2,11 @@ import { SKEP } from '../../../model/commands.ts';
 import { addressDigestOf } from '../../../model/data/move.ts';
 import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { traitsOf } from '../../../model/provider-traits.ts';
 import { nodeNamed } from '../data/users.ts';
 import { hasGuardedData } from '../drains/local-data.ts';
+import { isJob } from '../drains/placement.ts';
 import type { LeavingNode } from '../leaving-nodes.ts';
 import { isLeaving, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -27,7 +29,13 @@ export function withAddressHold(leaving: LeavingNode, situation: LiveSituation):
   const change = addressDigestOf(move);
   const isConfirmed = record.intents.some((intent) => intent.kind === 'confirm-change' && intent.change === change);
   const hasPorts = swarm.services.some(({ ports = [], hostPorts }) => ports.length + hostPorts.length > 0);
-  const destination = nodeNamed(move.to, situation);
+  // The data may have moved on, or have been restored elsewhere.
+  const pins = swarm.services.flatMap((service) =>
+    !isJob(service) && service.localData.some((name) => move.volumes.includes(name))
+      ? (nodeNamed(pinnedNodeFromConstraints(service) ?? '', situation) ?? [])
+      : [],
+  );
+  const destination = pins[0] ?? nodeNamed(move.to, situation);
   // Another machine spec turns the destination into a source, but no client knows its address yet.
   const hasOtherSource = nodes.some(
     (other) =>
@@ -37,11 +45,16 @@ export function withAddressHold(leaving: LeavingNode, situation: LiveSituation):
       hasGuardedData(other, situation),
   );
   if (isConfirmed || !hasPorts || hasOtherSource || hasGuardedData(node, situation)) return leaving;
+  const common = { reason: 'ReplacementHeld', what: `remove ${node.machine.id}` } as const;
+  const why = `its data has moved, but clients may still use its address ${addressOf(node)}`;
+  if (destination?.machine.leaving) {
+    const step = `keep that address until the data has left ${destination.machine.id}, which is being terminated. This hold then prints the new address`;
+    return { ...leaving, hold: { ...common, why, ...clearedBy(step) } };
+  }
   const newAddress = destination ? addressOf(destination) : 'another node';
   const hold: Hold = {
-    reason: 'ReplacementHeld',
-    what: `remove ${node.machine.id}`,
-    why: `its data has moved, but clients may still use its address ${addressOf(node)} instead of ${newAddress}`,
+    ...common,
+    why: `${why} instead of ${newAddress}`,
     ...clearedBy(
       commandStep(
         `point your DNS records or your static IP address to ${newAddress}, wait until cached records have expired, and run `,

@@ -78,7 +78,7 @@ function adviceToMove(
     return [...backups, ...steps];
   const reunion = reunionAdvice(node, situation);
   if (reunion.length > 0) return [...backups, ...reunion];
-  const { obstacles } = judgeNode(node, situation);
+  const { groups, obstacles } = judgeNode(node, situation);
   const isEligible = obstacles.length === 0;
   const isExplained = !isEligible && obstacles.every((obstacle) => explained.includes(obstacle));
   const alternative = prefixed('or ', safestFirst(...steps));
@@ -86,7 +86,7 @@ function adviceToMove(
     return (isEligible && backups.length > 0) || isExplained
       ? backups
       : [...backups, 'fix the reasons why the rollout cannot move the data', ...alternative];
-  if (!isEligible) return [...backups, ...steps];
+  if (!isEligible) return isExplained && groups.length === 0 ? [] : [...backups, ...steps];
   const hasOwnSetting =
     desired.spec.spec.workers.find(({ name }) => name === pool.name)?.rollout?.moveData !== undefined;
   const optIn = commandStep(

@@ -9,6 +9,7 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { hostnameOf } from '../backups/disk-identity.ts';
 import { verificationsIn } from '../data/verification.ts';
 import { hasGuardedData, hasProtectedData } from '../drains/local-data.ts';
+import { isJob } from '../drains/placement.ts';
 import { manualAvailabilityHold } from '../leaving-nodes.ts';
 import { failedSourceHold } from '../moves/failed-source.ts';
 import { isMoveInProgress, runningJob } from '../moves/moves.ts';
@@ -130,8 +131,15 @@ const leavingDestinationOf = ({ snapshot }: Source): Node | undefined =>
   snapshot.poolNodes.find((node) => isLeaving(node) && !snapshot.outdated.has(node));
 
 /** The destination, if it can be removed. That of a demoted manager has taken its place in Raft. */
-const emptyDestinationOf = ({ node, destination }: Source, situation: LiveSituation): Node | undefined =>
-  node.stage !== 'demoted' && destination && !hasGuardedData(destination, situation) ? destination : undefined;
+function emptyDestinationOf({ node, destination }: Source, situation: LiveSituation): Node | undefined {
+  if (node.stage === 'demoted' || !destination || hasGuardedData(destination, situation)) return undefined;
+  // A label that discards its data does not make it empty.
+  const isInUse = situation.swarm.services.some(
+    (service) =>
+      !isJob(service) && service.localData.length > 0 && pinnedNodeFromConstraints(service) === hostnameOf(destination),
+  );
+  return isInUse ? undefined : destination;
+}
 
 type Turn = DataTurnInput & { readonly rollout: Rollout };
 
@@ -206,10 +214,12 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
   if (!pool.rollout.moveData) return { isBlocked: true, holds: extraNodeHolds(snapshot, situation) };
   const volumes = volumesOn(node, situation);
   const unfinished = failedAsideOn(node, situation);
+  // An empty destination is replaced instead.
+  const needed = destination && hasGuardedData(destination, situation) ? [node, destination] : [node];
   const hold =
     operatorHold(record.cluster, node, 'replace') ??
     (unfinished ? failedAsideHold(node, unfinished, situation) : attemptHold(node, volumes, situation)) ??
-    manualAvailabilityHold(record.cluster, node, `replace ${node.machine.id}`)[0];
+    needed.flatMap((one) => manualAvailabilityHold(record.cluster, one, `replace ${node.machine.id}`))[0];
   if (hold) return { isBlocked: true, holds: [hold] };
   if (unfinished)
     return {

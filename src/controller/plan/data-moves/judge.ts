@@ -127,6 +127,9 @@ export function reasonMovedDataStays({ member }: Node, { swarm, copies }: LiveSi
   const users = swarm.services.filter(
     (service) => !isJob(service) && moved.some(({ source }) => service.localData.includes(source)),
   );
+  const global = users.find(({ mode }) => mode === 'global');
+  if (global)
+    return `the global service ${global.name} mounts a volume that has moved: remove that mount until this node is gone`;
   const unpinned = users.find((service) => pinnedNodeFromConstraints(service) === null);
   if (unpinned) return `the data of ${unpinned.name} has moved, but the service is no longer pinned: add ${PIN_LABEL}`;
   return moved.every(({ source }) => users.some(({ localData }) => localData.includes(source)))

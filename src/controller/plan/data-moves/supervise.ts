@@ -1,5 +1,7 @@
 import type { Move, MoveOrder } from '../../../model/data/move.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import { nodeNamed } from '../data/users.ts';
 import { isFinishingWithoutSource, isRepeatingFinalCopy } from '../moves/failed-source.ts';
 import { runningJob } from '../moves/moves.ts';
@@ -24,6 +26,7 @@ export function superviseMove(move: Move, situation: LiveSituation): MoveOrder |
   if (isFinishingWithoutSource(move, situation) || isRepeatingFinalCopy(move, situation)) return undefined;
   if (!source || hasFailed(source)) return cancel(`${move.from} has failed or is being terminated`);
   if (!destination?.member || hasFailed(destination)) return cancel(`${move.to} has failed or is being removed`);
+  if (isDiscarded(destination.member.labels)) return cancel(`${move.to} has the label ${LABEL.data}=discard`);
   if (!source.pool?.rollout.moveData) return cancel('rollout.moveData was turned off');
   if (isOutdatedNode(destination, situation) || !isOutdatedNode(source, situation))
     return cancel('the machine spec has changed');
