@@ -15,6 +15,7 @@ import {
   returnPrerequisite,
   returnStep,
 } from '../../../model/problems/recovery-steps.ts';
+import { STACK_LABEL } from '../../../model/stack.ts';
 import { raftOf } from '../../../model/swarm/quorum.ts';
 import { reachableNode } from '../backups/data-nodes.ts';
 import { currentCopies } from '../data/current-copies.ts';
@@ -23,6 +24,7 @@ import { type Verification, verificationsIn } from '../data/verification.ts';
 import { hasMoveSource, localDataAdvice, protectedDataOn } from '../drains/local-data.ts';
 import { checkMove, isMoveInProgress } from '../moves/moves.ts';
 import type { Node } from '../nodes.ts';
+import { underReplicatedServices } from '../rollout/pace.ts';
 import { isEmpty, isLive, type LiveSituation, type PartialPlan, type Situation } from '../situation.ts';
 import { moveAdvice } from './advice.ts';
 import { TWO_MANAGERS } from './forecast-step.ts';
@@ -154,6 +156,16 @@ const lostSourceStep = (from: string, situation: LiveSituation): Advice =>
     REMEDIATION_COMMANDS.discardNodeData(situation.record.cluster, from),
   );
 
+/** The moved service, unless it runs while another service of its stack lacks tasks, which also fails a verification. */
+function suspectOf(moved: string, { swarm }: LiveSituation): string {
+  const stack = swarm.services.find(({ name }) => name === moved)?.labels[STACK_LABEL];
+  const ids = underReplicatedServices(swarm).map(({ id }) => id);
+  const names = swarm.services.flatMap(({ id, name, labels }) =>
+    stack !== undefined && labels[STACK_LABEL] === stack && ids.includes(id) ? name : [],
+  );
+  return names.includes(moved) ? moved : (names[0] ?? moved);
+}
+
 /** What an operator can do about a failed verification without deleting the files on the source. */
 function remediesOf(
   { service, from, to, files, shortfall }: Verification,
@@ -181,7 +193,7 @@ function remediesOf(
   return [
     commandStep(
       'find and fix the cause: ',
-      lacksBackup ? SKEP.listBackups(cluster, lacksBackup) : SKEP.explain(cluster, service),
+      lacksBackup ? SKEP.listBackups(cluster, lacksBackup) : SKEP.explain(cluster, suspectOf(service, situation)),
     ),
     !refusesDataWork(to, record, situation.data) &&
       checkMove(service, from, situation).ok &&

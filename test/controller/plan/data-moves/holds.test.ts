@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ON_SERVER, REMEDIATION_COMMANDS } from '../../../../src/model/commands.ts';
+import { ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../../../src/model/commands.ts';
 import { packCopies } from '../../../../src/model/data/volumes.ts';
 import { STACK_LABEL } from '../../../../src/model/stack.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
@@ -133,4 +133,18 @@ it('a destination that runs a moved service is not removed as empty, although an
   const { labels } = world.swarm.members.find(({ hostname }) => hostname === W2) ?? {};
   const { holds } = decide(withMember(world, W2, { labels: { ...labels, 'skep.data': 'discard' } }));
   expect(holds).toMatchObject([{ machine: W1, why: expect.stringContaining(`${W2} has the label`) }]);
+});
+
+it('a verification that fails for another service of the stack points to that service', () => {
+  const unverified = { at: 0, since: 0, tasks: '', to: W2 };
+  const data = packCopies([
+    { source: 'rows', users: ['shop_db'], disk: { node: W1 }, mark: 'emptied', unverified },
+    { source: 'rows', users: ['shop_db'], disk: { node: W2 } },
+  ]);
+  const down = aService('shop_kv', { labels: { [STACK_LABEL]: 'shop' } });
+  const world = withRecord(withService(afterMove(), down), { data });
+  const files = { kind: 'free', name: 'skep-replaced-shop_db_moved_19700101_000000-0' } as const;
+  expect(commandsOn(W1, withMachine(world, W1, { localData: [VOLUME, files] }))?.[0]).toBe(
+    SKEP.explain('demo', 'shop_kv'),
+  );
 });
