@@ -2,7 +2,6 @@ import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import { backsUp, userOf } from '../../../model/data/data-users.ts';
 import { hasCompleted, lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { type MoveSource, moveSourceOf } from '../../../model/data/move-source.ts';
-import { isReturn } from '../../../model/data/operation.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
 import type { VolumeCopy } from '../../../model/data/volumes.ts';
 import { sha256 } from '../../../model/hash.ts';
@@ -147,7 +146,7 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
     ...(recorded.needsNoProof ? [] : group).flatMap(
       (service) => missingBackupOf(service, to, recorded.at, isOverdue, situation) ?? [],
     ),
-    ...(isReturnPending(files, situation) ? [{ why: 'a return to its files is pending', hasFailed: false }] : []),
+    ...(isRestorePending(files, situation) ? [{ why: 'a restore or a return is pending', hasFailed: false }] : []),
   ];
   const failure = shortfalls.find(({ hasFailed }) => hasFailed);
   // An operator has deleted the files, so the source has nothing left to protect.
@@ -156,14 +155,12 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
   return { service: user.name, from: files.node, to, unverified, files, stableAt, shortfall };
 }
 
-/** Whether an operator has requested a return to the files, which has not ended yet. */
-function isReturnPending({ node, services }: MoveSource, { record, now }: LiveSituation): boolean {
+/** Whether an operator has requested a return to the files or other data for their services, and that has not ended yet. */
+function isRestorePending({ services }: MoveSource, { record, now }: LiveSituation): boolean {
   const { operation } = record.backups ?? {};
-  const running = operation?.kind === 'restore' && isReturn(operation.swap) ? operation : undefined;
-  if (running?.node === node && services.includes(running.service)) return true;
+  if (operation?.kind === 'restore' && operation.request && services.includes(operation.service)) return true;
   return pendingRequests(record).some(
-    ({ ref, intent, service, expiresAt }) =>
-      ref.kind === 'Undo' && intent.to === node && services.includes(service) && now <= expiresAt,
+    ({ ref, service, expiresAt }) => ref.kind !== 'Backup' && services.includes(service) && now <= expiresAt,
   );
 }
 
