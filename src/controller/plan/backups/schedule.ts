@@ -2,9 +2,10 @@ import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts'
 import { startsOf } from '../../../model/cluster-spec/cron.ts';
 import { DURATION_PATTERN, durationMs } from '../../../model/cluster-spec/duration.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
-import { hasFailedAside, servicesInMove } from '../../../model/data/move.ts';
+import { hasFailedAside, type Move, servicesInMove } from '../../../model/data/move.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { copiesOfSources } from '../../../model/data/volumes.ts';
+import { isDestroyed } from '../../../model/problems/lost-data-node.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -217,11 +218,12 @@ function backupDueAt(
   service: ServiceView,
   entry: ServiceBackupRecord,
   lastScheduledAt: number,
-  { copies, record }: LiveSituation,
+  situation: LiveSituation,
 ): number {
+  const { copies, record } = situation;
   const { since, triedAt = 0, scheduledAt, failed, shrunk, swappedAt, movedTo } = entry;
   const last = record.backups?.move;
-  const isWithoutSource = last && hasFailedAside(last) && servicesInMove(last).includes(service.name);
+  const isWithoutSource = last && servicesInMove(last).includes(service.name) && hasLostSource(last, situation);
   const move =
     movedTo === undefined
       ? undefined
@@ -236,6 +238,9 @@ function backupDueAt(
   if (scheduledAt === undefined) return since + FIRST_BACKUP_DELAY_MS;
   return scheduledAt < lastScheduledAt ? lastScheduledAt : triedAt + interval;
 }
+
+const hasLostSource = (move: Move, { infrastructure, record }: LiveSituation): boolean =>
+  hasFailedAside(move) || (move.finalVersion !== undefined && isDestroyed(move.from, infrastructure, record.spec));
 
 /**
  * Whether the service's last good backup is due for a restore test. Normally it is if it is newer than the last test,
