@@ -41,7 +41,13 @@ export function selectServices(
   const isUp = (node: string) =>
     file.status.nodes.some((candidate) => candidate.name === node && UP.includes(candidate.state));
   if (lostNode !== undefined) {
-    const onLostNode = backups.filter(({ node }) => node === lostNode);
+    // The restore of a service that shares another volume has already assigned a waiting service to its node.
+    const awaitsLostVolume = (backup: ServiceBackup) =>
+      backup.state === 'AwaitingRestore' &&
+      file.status.volumes?.some(
+        ({ node, state, users }) => node === lostNode && state === 'Unreachable' && users.includes(backup.service),
+      );
+    const onLostNode = backups.filter((backup) => backup.node === lostNode || awaitsLostVolume(backup));
     const [first] = onLostNode;
     if (!first) {
       const dataNodes = [...new Set(backups.flatMap(({ node }) => node ?? []))].join(', ') || 'none';
