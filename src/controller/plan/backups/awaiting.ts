@@ -11,6 +11,7 @@ import { type DeclaredStack, type DesiredService, STACK_LABEL } from '../../../m
 import type { Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { matchesMountName } from '../drains/local-data.ts';
+import { servicesSharingVolumes } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
 import { pinOf, reachableNode, restoreTarget, sharersOf } from './data-nodes.ts';
 import { hasLeftItsDisk, hasLeftItsVolume } from './disk-identity.ts';
@@ -261,9 +262,11 @@ export function releaseSteps(
     if (!isAwaitingRestore(service)) return false;
     // `planMissingData` releases such a service.
     if (isDiskMissing(service, situation.copies) || lacksMovedData(service, situation)) return true;
+    // A return also swaps the volumes of indirect sharers.
+    const group = servicesSharingVolumes(service, situation.swarm);
+    if (group.some(({ name }) => entries[name]?.halfSwappedOn !== undefined)) return true;
     if (backupMethodOf(service) === null) return mayBeHalfReturned(service, situation);
     const entry = entries[service.name];
-    if (entry?.halfSwappedOn !== undefined) return true;
     if (situation.desired.spec.spec.backups?.restoreBeforeStart === false) return false;
     const availability = backupAvailabilityOf(service, situation, FRESH_MS);
     return availability.kind !== 'none' || isListingDoubtful(availability, entry);

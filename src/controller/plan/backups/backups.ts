@@ -14,6 +14,7 @@ import { cleanupWorkSteps, startWorkSteps, workResultOf } from '../data-work.ts'
 import { isMoveInProgress, planMoves, repeatAside, startRolloutMove, withoutEmptied } from '../moves/moves.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { afterOldContainers } from './after-exit.ts';
+import { withSharedSwap } from './after-swap.ts';
 import { releaseSteps, withAwaitedData } from './awaiting.ts';
 import { advanceBackup } from './backup.ts';
 import { withDisplacement } from './displaced.ts';
@@ -96,7 +97,7 @@ function currentBackupsRecord(situation: LiveSituation): BackupsRecord {
     const repositoryEntry = repository === undefined ? entry : entryForRepository(entry, repository, now);
     const moved = move?.phase === 'aside' && servicesInMove(move).includes(service.name) && { movedTo: move.to };
     const awaited = withAwaitedData(service, { ...repositoryEntry, ...moved }, situation);
-    return [[service.name, withDisplacement(service, awaited, situation)] as const];
+    return [[service.name, withSharedSwap(service, withDisplacement(service, awaited, situation), situation)] as const];
   });
   const recentResults = results.filter(({ endedAt }) => now - endedAt < RESULTS.maxAgeMs);
   return {

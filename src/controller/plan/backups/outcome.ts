@@ -85,11 +85,7 @@ function backupOutcome(
  * The result of a restore or undo, for the operator. After a failure, the message says whether the live data is old,
  * new or unknown.
  */
-function restoreOutcome(
-  operation: RestoreOperation,
-  { aside, upgraded }: ServiceBackupRecord,
-  cluster: string,
-): Outcome {
+function restoreOutcome(operation: RestoreOperation, { aside }: ServiceBackupRecord, cluster: string): Outcome {
   const { service, node, from, problem, data, request, caveat } = operation;
   const isUndo = request?.kind === 'Undo';
   const isOfMove = isReturn(operation.swap);
@@ -102,23 +98,19 @@ function restoreOutcome(
     ? `returned ${service} to its files of ${formatUtcTime(from)} on ${node}`
     : `undid the last ${operation.upgrade ? 'change of the major version' : 'restore'} of ${service}`;
   const summary = isUndo ? undone : `restored ${service} on ${node} from the backup of ${formatUtcTime(from)}`;
-  // A restore since the upgrade has replaced the record of the old version.
-  const versionHint =
-    isOfMove && !operation.upgrade && upgraded?.hasSucceeded && upgraded.at > from
-      ? `. The files are from before the major upgrade of ${service}. Unless it runs the old version, revert its image in the compose file, and confirm that with --as-is`
-      : '';
+  const warning = caveat ? `. Warning: ${caveat}` : '';
   if (problem === undefined) {
     const replacedNote = aside?.replaced?.length ? `. The replaced data is in ${aside.replaced.join(', ')}` : '';
     return {
       hasSucceeded: true,
-      message: `${summary}${versionHint}${replacedNote}${undoHint}${caveat ? `. Warning: ${caveat}` : ''}`,
+      message: `${summary}${replacedNote}${undoHint}${warning}`,
     };
   }
   const failed = `the ${isUndo ? 'undo' : 'restore'} of ${service} failed: ${problem}`;
   const message = {
     old: `${failed}. The live data was not changed`,
     unknown: `${failed}. The data on ${node} may be a mix of old and new, so skep does not start services on it. Run ${isOfMove ? SKEP.returnToSource(cluster, service, node) : SKEP.restore(cluster, service)} again`,
-    new: `skep ${summary}, but ${problem}${versionHint}${undoHint}`,
+    new: `skep ${summary}, but ${problem}${undoHint}${warning}`,
   }[data];
   return { hasSucceeded: false, message };
 }

@@ -1,5 +1,5 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
-import { SKEP } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
 import { userOf } from '../../../model/data/data-users.ts';
 import type { StoppedService } from '../../../model/data/operation.ts';
 import {
@@ -41,7 +41,11 @@ export function servicesToStop(
 ): Result<Readonly<Record<string, StoppedService>>, string> {
   const { swarm, record } = situation;
   const member = swarm.members.find(({ hostname, state }) => hostname === target && state !== 'down');
-  if (!member || !acceptsTasks(member)) return fail(`${target} is down or drained, so it cannot run ${service.name}`);
+  if (!member) return fail(`${target} is down, so it cannot run ${service.name}`);
+  if (!acceptsTasks(member))
+    return fail(
+      `${target} is not accepting tasks, so it cannot run ${service.name}. If you have drained or paused it, run ${REMEDIATION_COMMANDS.activate(record.cluster, target)}`,
+    );
   if (replaced.some((source) => source.includes('{{')))
     return fail(`${service.name} has a separate volume for each task, which skep cannot restore`);
   const others = isReturn

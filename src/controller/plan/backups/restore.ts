@@ -1,13 +1,14 @@
-import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../../../model/data/backups.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isReturn, isUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
-import { parseReplacedVolume } from '../../../model/data/replaced-data.ts';
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { describeProblem } from '../../../model/problem.ts';
 import type { Step } from '../../../model/step.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+import type { LiveSituation } from '../situation.ts';
+import { afterSwap } from './after-swap.ts';
 import { reachableNode } from './data-nodes.ts';
 import { describeSkippedErrors, withDumpErrors } from './dump-errors.ts';
 import { servicesToStop, sharersToStop } from './restore-group.ts';
@@ -109,9 +110,10 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   if (!('sources' in operation.swap)) return { next: enter(operation, 'swap', input), work: operation.swap };
   const toStop = servicesToStop(service, operation.sources, operation.node, situation, isOfMove);
   if (!toStop.ok) return fail(operation, toStop.problem, input);
-  const caveat = isOfMove
-    ? describeWaiting(toStop.value)
-    : result && [result.caveat, describeSkippedErrors(result)].filter(Boolean).join(' ');
+  const warnings = isOfMove
+    ? [describeWaiting(toStop.value), ...describeUpgraded(operation, Object.keys(toStop.value), situation)]
+    : [result?.caveat, result && describeSkippedErrors(result)];
+  const caveat = warnings.filter(Boolean).join(' ');
   return {
     next: { ...enter(operation, 'stop', input), stopped: toStop.value, ...(caveat && { caveat }) },
     work: null,
@@ -125,6 +127,22 @@ function describeWaiting(stopped: RestoreOperation['stopped']): string | undefin
     ? `These files lack a volume of ${names.join(', ')}, which may stay stopped until that volume is restored too.`
     : undefined;
 }
+
+/**
+ * A warning for each database that a return leaves on a later major version than its files. An operation changes the image
+ * of only its own service, and a restore since the upgrade has replaced the record of the old version.
+ */
+const describeUpgraded = (
+  { service, upgrade, from }: RestoreOperation,
+  stopped: readonly string[],
+  { record }: LiveSituation,
+): readonly string[] =>
+  stopped.flatMap((name) => {
+    const { upgraded } = record.backups?.services[name] ?? {};
+    return upgraded?.hasSucceeded && upgraded.at > from && !(upgrade && name === service)
+      ? `The files are from before the major upgrade of ${name}. Unless it runs the old version, revert its image in the compose file, and confirm that with --as-is.`
+      : [];
+  });
 
 /**
  * The `stop` phase: stops every service that uses the data, and starts the swap once all have stopped. Fails the
@@ -224,14 +242,12 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
 }
 
 /**
- * Whether an undo would stop every service that this operation has stopped. It swaps all volumes of a return back, but
- * stops only the users of those that a restore of its service replaces.
+ * Whether an undo would swap only volumes that a restore of its service replaces. It swaps all volumes of a return back,
+ * but neither stops the users of the others nor knows that those had data.
  */
-function mayBeUndone({ service: name, swap, stopped }: RestoreOperation, swarm: SwarmView): boolean {
+function mayBeUndone({ service: name, swap, sources }: RestoreOperation, swarm: SwarmView): boolean {
   const service = serviceNamed(name, swarm);
-  if (!service || !isReturn(swap)) return true;
-  const own = replacedSourcesOf(service, swarm.services);
-  return swarm.services.every((other) => !(other.name in stopped) || sourcesOf(other).some((one) => own.includes(one)));
+  return !service || !isReturn(swap) || without(sources, replacedSourcesOf(service, swarm.services)).length === 0;
 }
 
 /** The failure of a return's swap that skep cannot observe at the downtime limit, unless it works on the current data. */
@@ -255,61 +271,6 @@ function describeLostUndo({ aside }: ServiceBackupRecord, { upgrade }: RestoreOp
   if (!aside?.setup || upgrade) return undefined;
   const files = aside.replaced?.length ? ` Its files remain in ${aside.replaced.join(', ')} on ${aside.node}.` : '';
   return `--undo now undoes this restore, and no longer returns to ${aside.setup.image}.${files}`;
-}
-
-/**
- * The service's entry after a successful swap. What is known about the replaced data moves to `aside`, for an undo, and
- * the backups of the incoming data become the baseline.
- */
-function afterSwap(
-  previous: ServiceBackupRecord,
-  operation: RestoreOperation,
-  result: DataResult,
-  now: number,
-): ServiceBackupRecord {
-  const { failed, shrunk, halfSwappedOn, notRestored, displacedFrom, displacedGood, rowsLost, swappedIn, ...entry } =
-    previous;
-  const { from, node } = operation;
-  // A repeated return completes the swap of the first one, under that mark.
-  const { mark } = (isReturn(operation.swap) && parseReplacedVolume(result.replaced?.[0] ?? '')) || operation;
-  const location = operation.swap.kind === 'swap' && { node, replaced: result.replaced ?? [] };
-  const replacedBackup = lastGoodOf(previous);
-  const incoming = incomingBackupsOf(previous, operation);
-  return {
-    ...entry,
-    // Older data may well have fewer rows, so the next restore test starts a new comparison.
-    ...(entry.proof && { proof: { at: entry.proof.at, of: entry.proof.of, count: entry.proof.count } }),
-    ...(!entry.good && { since: now }),
-    aside: {
-      mark,
-      from,
-      at: now,
-      ...location,
-      ...(replacedBackup && { good: replacedBackup }),
-      ...(notRestored && { notRestored }),
-      ...(operation.upgrade && { setup: operation.upgrade.before }),
-    },
-    swappedAt: now,
-    ...(incoming?.good && { swappedIn: { ...incoming.good, node } }),
-    ...(incoming?.notRestored && { notRestored: incoming.notRestored }),
-    ...(incoming?.shrunk && { shrunk: incoming.shrunk }),
-  };
-}
-
-/**
- * The backups that describe the data which is being swapped in, and against which later backups are compared. For a
- * restore, that is the restored snapshot. An upgrade retains those of the current data. An undo gets those that were
- * set aside with the replaced data, or undefined if there are none, as for the files of a move.
- */
-function incomingBackupsOf(
-  previous: ServiceBackupRecord,
-  { stage, swap, from, upgrade }: RestoreOperation,
-): Partial<Record<'good' | 'notRestored' | 'shrunk', RecordedSnapshot | undefined>> | undefined {
-  if (isReturn(swap)) return undefined;
-  if (stage?.kind !== 'stage') return previous.aside;
-  // An upgrade converts the current data. Confirming it does not accept a loss.
-  if (upgrade?.dump) return { good: lastGoodOf(previous), notRestored: previous.notRestored, shrunk: previous.shrunk };
-  return { good: { id: stage.backup, at: from, bytes: stage.bytes, way: stage.way } };
 }
 
 /**

@@ -1,0 +1,94 @@
+import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../../../model/data/backups.ts';
+import type { DataResult } from '../../../model/data/data-work.ts';
+import { isReturn, type RestoreOperation } from '../../../model/data/operation.ts';
+import { parseReplacedVolume } from '../../../model/data/replaced-data.ts';
+import { filledSourcesOf } from '../../../model/data/sources.ts';
+import { AWAITING_RESTORE } from '../../../model/policy/pinned-node.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import type { LiveSituation } from '../situation.ts';
+
+/** What the swap of a restore changes in the backup records of the services whose data it replaces. */
+
+/**
+ * The service's entry after a successful swap. What is known about the replaced data moves to `aside`, for an undo, and
+ * the backups of the incoming data become the baseline.
+ */
+export function afterSwap(
+  previous: ServiceBackupRecord,
+  operation: RestoreOperation,
+  result: DataResult,
+  now: number,
+): ServiceBackupRecord {
+  const { notRestored } = previous;
+  const { from, node } = operation;
+  // A repeated return completes the swap of the first one, under that mark.
+  const { mark } = (isReturn(operation.swap) && parseReplacedVolume(result.replaced?.[0] ?? '')) || operation;
+  const location = operation.swap.kind === 'swap' && { node, replaced: result.replaced ?? [] };
+  const replacedBackup = lastGoodOf(previous);
+  const incoming = incomingBackupsOf(previous, operation);
+  return {
+    ...withOtherData(previous, now),
+    aside: {
+      mark,
+      from,
+      at: now,
+      ...location,
+      ...(replacedBackup && { good: replacedBackup }),
+      ...(notRestored && { notRestored }),
+      ...(operation.upgrade && { setup: operation.upgrade.before }),
+    },
+    ...(incoming?.good && { swappedIn: { ...incoming.good, node } }),
+    ...(incoming?.notRestored && { notRestored: incoming.notRestored }),
+    ...(incoming?.shrunk && { shrunk: incoming.shrunk }),
+  };
+}
+
+/**
+ * The backups that describe the data which is being swapped in, and against which later backups are compared. For a
+ * restore, that is the restored snapshot. An upgrade retains those of the current data. An undo gets those that were
+ * set aside with the replaced data, or undefined if there are none, as for the files of a move.
+ */
+function incomingBackupsOf(
+  previous: ServiceBackupRecord,
+  { stage, swap, from, upgrade }: RestoreOperation,
+): Partial<Record<'good' | 'notRestored' | 'shrunk', RecordedSnapshot | undefined>> | undefined {
+  if (isReturn(swap)) return undefined;
+  if (stage?.kind !== 'stage') return previous.aside;
+  // An upgrade converts the current data. Confirming it does not accept a loss.
+  if (upgrade?.dump) return { good: lastGoodOf(previous), notRestored: previous.notRestored, shrunk: previous.shrunk };
+  return { good: { id: stage.backup, at: from, bytes: stage.bytes, way: stage.way } };
+}
+
+/** The entry without what it says about the data that a swap has replaced, including the undo of an earlier one. */
+function withOtherData(previous: ServiceBackupRecord, now: number): ServiceBackupRecord {
+  const { failed, shrunk, halfSwappedOn, notRestored, displacedFrom, displacedGood, ...rest } = previous;
+  const { rowsLost, swappedIn, aside, ...entry } = rest;
+  return {
+    ...entry,
+    // Older data may well have fewer rows, so the next restore test starts a new comparison.
+    ...(entry.proof && { proof: { at: entry.proof.at, of: entry.proof.of, count: entry.proof.count } }),
+    ...(!entry.good && { since: now }),
+    swappedAt: now,
+  };
+}
+
+/**
+ * Updates the entry of a service whose data was swapped by an operation that names another service. A return counts as
+ * a restore of each of its services, and any restore ends an interrupted one of the same data.
+ */
+export function withSharedSwap(
+  service: ServiceView,
+  entry: ServiceBackupRecord,
+  { record, swarm }: LiveSituation,
+): ServiceBackupRecord {
+  const { operation, services = {} } = record.backups ?? {};
+  if (operation?.kind !== 'restore' || operation.phase !== 'start' || operation.service === service.name) return entry;
+  const { data, node, since, sources, stopped, swap } = operation;
+  const next = stopped[service.name]?.next;
+  if (next === undefined || !filledSourcesOf(service, swarm.services).some((source) => sources.includes(source)))
+    return entry;
+  // The service that a return names may have no entry in which to record the mixed data.
+  if (data === 'unknown' && !services[operation.service]) return { ...entry, halfSwappedOn: node };
+  const isRestored = isReturn(swap) || entry.halfSwappedOn !== undefined;
+  return data === 'new' && next !== AWAITING_RESTORE && isRestored ? withOtherData(entry, since) : entry;
+}
