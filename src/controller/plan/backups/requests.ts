@@ -1,6 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { isDiskMissing } from '../../../model/data/data-disks.ts';
+import { servicesInMove } from '../../../model/data/move.ts';
 import { isReturn, type RequestRef, type RestoreOperation } from '../../../model/data/operation.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { type DataRequest, pendingRequests } from '../../../model/data/requests.ts';
@@ -176,6 +177,14 @@ function restore(
   if (!chosen) return refuse(`the record of ${situation.record.cluster} does not list that backup of ${service.name}`);
   if (chosen.way !== method)
     return refuse(`the backup was taken with the method ${chosen.way}, and ${service.name} uses ${method}`);
+  // The prompt promised an undo, but the source no longer has the data that the restore would replace.
+  const { move } = situation.record.backups ?? {};
+  const hasMovedSince =
+    move && to === move.from && request.ref.at < move.since && servicesInMove(move).includes(service.name);
+  if (hasMovedSince && pinOf(service) === move.to && reachableNode(move.to, situation))
+    return refuse(
+      `${service.name} has moved to ${move.to} since the request, and no data was changed. Repeat the command to restore it there`,
+    );
   const target = to ?? restoreTarget(service, nodeOf(chosen), situation);
   if (target === null) return wait(`no reachable node meets the placement constraints of ${service.name}`);
   const { exclude } = request.intent;
