@@ -1,4 +1,6 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { isStoppedByMove } from '../../../model/data/move.ts';
+import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Desired } from '../../../model/desired.ts';
 import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
@@ -169,6 +171,9 @@ function planLeaving(
     const what = `${machine.id}: ${why}; it is drained once ${announced.after}`;
     return { what, recheckMs: DRAIN_RECHECK_MS };
   }
+  const stopped = !announced && member.state !== 'down' && serviceStoppedOn(member.hostname, situation);
+  if (stopped)
+    return { what: `${machine.id} is not drained while skep has stopped ${stopped}`, recheckMs: DRAIN_RECHECK_MS };
   const isUrgent = announced?.isUrgent ?? false;
   const drain = planDrain(situation.record.cluster, {
     machine,
@@ -275,4 +280,11 @@ function managerHold(machine: string, { spec }: Desired): Hold {
       ),
     ),
   };
+}
+
+/** A service that a move, backup or restore has stopped on this node. It has no task that would hold the drain, and must be able to start again. */
+function serviceStoppedOn(hostname: string, { record }: LiveSituation): string | undefined {
+  const { move, operation } = record.backups ?? {};
+  if (move?.from === hostname && isStoppedByMove(move)) return move.service;
+  return operation?.node === hostname ? servicesStoppedBy(operation)[0] : undefined;
 }

@@ -1,3 +1,5 @@
+import { isStoppedByMove } from '../../../model/data/move.ts';
+import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { Wait } from '../../../model/plan.ts';
@@ -6,7 +8,7 @@ import type { Restart } from '../../../model/restart-record.ts';
 import type { CheckedNode } from '../healing/circuit-breaker.ts';
 import { type LeavingNode, manualAvailabilityHold, type Retiring } from '../leaving-nodes.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
-import type { LiveSituation, PartialPlan, Situation } from '../situation.ts';
+import { type LiveSituation, type PartialPlan, type Situation, SLOW_RECHECK_MS } from '../situation.ts';
 import { awaitsSuccessor } from '../succession.ts';
 import { type DataTurn, type DataTurnInput, withDataSurgeDeclared } from './data-turn.ts';
 import { withExpectedPorts } from './expected-ports.ts';
@@ -58,6 +60,20 @@ export function nextPoolOf(pools: readonly PoolSnapshot[]): NextPool | null {
   if (!next) return null;
   const isCanary = next.pool.rollout.canary && !next.hasUpToDateNode;
   return { snapshot: next, maxReplacements: isCanary ? 1 : Number.POSITIVE_INFINITY, isCanary };
+}
+
+/**
+ * Postpones a node's turn while a move, backup or restore has stopped a service. Such a service has no task that would hold
+ * the drain of its node, and could not start again there. Null at other times.
+ * @param isInPlace a reboot or an engine upgrade would also interrupt the copy before the stop
+ */
+function dataWorkGate({ record }: Situation, isInPlace: boolean): RolloutGate | null {
+  const { move, operation } = record.backups ?? {};
+  const isMoving = move && (isInPlace ? move.phase !== 'over' : isStoppedByMove(move));
+  const service = isMoving ? move.service : servicesStoppedBy(operation)[0];
+  if (service === undefined) return null;
+  const what = `no node is drained during the ${operation?.kind ?? 'move'} of ${service}`;
+  return { open: false, wait: { what, recheckMs: SLOW_RECHECK_MS } };
 }
 
 /** The surplus and outdated nodes to remove, and the surge machines that replace them. */
@@ -114,7 +130,8 @@ export function planRollout<Turn extends DataTurn>(
   // The last node gets the same network checks as the others, and the rollout is complete only once they pass.
   const finalCheck = hasRemainingNodes ? null : checks.network;
   const next = nextPoolOf(pools);
-  const gate = next && mayShrink ? gateFor(situation, next, pools, checks) : CLOSED_GATE;
+  const gate =
+    next && mayShrink ? (dataWorkGate(situation, false) ?? gateFor(situation, next, pools, checks)) : CLOSED_GATE;
   const rollout = hasRemainingNodes || finalCheck ? updatedRollout : null;
   const data = planData({
     pools,
@@ -133,7 +150,7 @@ export function planRollout<Turn extends DataTurn>(
   const hasDeferredRemovals = poolPlans.some((plan) => plan.kept > 0) || undeclared.kept > 0;
   // No reboot or upgrade starts while the controller moves to a new manager.
   const maintenanceGate = (input: GateInput): RolloutGate =>
-    awaitsSuccessor(situation) ? CLOSED_GATE : gateOf(situation, input);
+    awaitsSuccessor(situation) ? CLOSED_GATE : (dataWorkGate(situation, true) ?? gateOf(situation, input));
   // No engine is stopped while a server is rebooting.
   const upgrades = restartState.inProgress
     ? NO_UPGRADES
