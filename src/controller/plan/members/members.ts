@@ -1,3 +1,5 @@
+import { isStoppedByMove } from '../../../model/data/move.ts';
+import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Desired } from '../../../model/desired.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { Machine } from '../../../model/observed.ts';
@@ -173,7 +175,7 @@ export function planMembers(
   const running = staying.filter(({ machine }) => machine.state !== 'stopped' && !machine.isDead);
   const admissible = staying.filter((n) => !rollout?.waiting.has(n));
   const holdBack = rollout?.steps ?? [];
-  const corrections = mergeCorrections([planOptions(situation, swarm), planNodeCorrections(situation, running)]);
+  const corrections = mergeCorrections([planOptions(situation, swarm), correctNodes(situation, running)]);
   const retiring = {
     retiring: situation.mayShrink ? (rollout?.retiring ?? []) : [],
     retiringHold: rollout?.retiringHold ?? null,
@@ -210,6 +212,20 @@ export function planMembers(
     planGoneMembers(situation),
   );
   return { ...mergedPlan, corrections };
+}
+
+/**
+ * Corrects the nodes' labels and availability. Active nodes wait while a move, backup or restore has stopped a service, which
+ * has no task that would hold a drain or a label change, and could not start again afterwards.
+ */
+function correctNodes(situation: Situation, nodes: readonly Node[]): DriftCorrectionPlan {
+  const { move, operation } = situation.record.backups ?? {};
+  const stopped = move && isStoppedByMove(move) ? move.service : servicesStoppedBy(operation)[0];
+  const plan = planNodeCorrections(situation, nodes);
+  if (stopped === undefined || plan.steps.length === 0) return plan;
+  const inactive = nodes.filter(({ member }) => member?.availability !== 'active');
+  const wait = { what: `no active node is changed while skep has stopped ${stopped}`, recheckMs: SLOW_RECHECK_MS };
+  return { ...planNodeCorrections(situation, inactive), holds: plan.holds, waits: [...plan.waits, wait] };
 }
 
 /**

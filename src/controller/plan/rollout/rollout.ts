@@ -64,14 +64,14 @@ export function nextPoolOf(pools: readonly PoolSnapshot[]): NextPool | null {
 
 /**
  * Postpones a node's turn while a move, backup or restore has stopped a service. Such a service has no task that would hold
- * the drain of its node, and could not start again there. Null at other times.
+ * the drain of its node, and could not start again there. A gate that has a hold keeps it, so that its alert continues.
  * @param isInPlace a reboot or an engine upgrade would also interrupt the copy before the stop
  */
-function dataWorkGate({ record }: Situation, isInPlace: boolean): RolloutGate | null {
+function withDataWork(gate: RolloutGate, { record }: Situation, isInPlace: boolean): RolloutGate {
   const { move, operation } = record.backups ?? {};
   const isMoving = move && (isInPlace ? move.phase !== 'over' : isStoppedByMove(move));
   const service = isMoving ? move.service : servicesStoppedBy(operation)[0];
-  if (service === undefined) return null;
+  if (service === undefined || (!gate.open && gate.hold)) return gate;
   const what = `no node is drained during the ${operation?.kind ?? 'move'} of ${service}`;
   return { open: false, wait: { what, recheckMs: SLOW_RECHECK_MS } };
 }
@@ -131,7 +131,7 @@ export function planRollout<Turn extends DataTurn>(
   const finalCheck = hasRemainingNodes ? null : checks.network;
   const next = nextPoolOf(pools);
   const gate =
-    next && mayShrink ? (dataWorkGate(situation, false) ?? gateFor(situation, next, pools, checks)) : CLOSED_GATE;
+    next && mayShrink ? withDataWork(gateFor(situation, next, pools, checks), situation, false) : CLOSED_GATE;
   const rollout = hasRemainingNodes || finalCheck ? updatedRollout : null;
   const data = planData({
     pools,
@@ -150,7 +150,7 @@ export function planRollout<Turn extends DataTurn>(
   const hasDeferredRemovals = poolPlans.some((plan) => plan.kept > 0) || undeclared.kept > 0;
   // No reboot or upgrade starts while the controller moves to a new manager.
   const maintenanceGate = (input: GateInput): RolloutGate =>
-    awaitsSuccessor(situation) ? CLOSED_GATE : (dataWorkGate(situation, true) ?? gateOf(situation, input));
+    awaitsSuccessor(situation) ? CLOSED_GATE : withDataWork(gateOf(situation, input), situation, true);
   // No engine is stopped while a server is rebooting.
   const upgrades = restartState.inProgress
     ? NO_UPGRADES
