@@ -86,9 +86,18 @@ export const addMove: AddCommand = ({ register, context, action }) => {
             context,
             `${name} is paused, so a move or its cancellation waits. To resume: ${record.spec.spec.paused ? 'remove spec.paused' : SKEP.resume(name)}`,
           );
-        if (move && move.phase !== 'over' && servicesInMove(move).includes(service)) {
-          const { replicas, asked: since, why } = move;
-          const awaited = { name, service: move.service, replicas, since, statusDir: paths.status };
+        const readMove = () =>
+          observe().then(
+            (latest) => latest.record.backups?.move,
+            () => undefined,
+          );
+        const common = { name, service, to: node, statusDir: paths.status, readMove };
+        const requests = queued.filter((one) => one.service === service);
+        // A request may be queued behind the cleanup of a canceled move.
+        const isSuperseded = move?.why !== undefined && requests.length > 0;
+        if (move && move.phase !== 'over' && servicesInMove(move).includes(service) && !isSuperseded) {
+          const { asked: since, why } = move;
+          const awaited = { ...common, service: move.service, since };
           // A second request would run after this move, and replace its result.
           if (move.to === node && why === undefined) {
             const limit = describeDuration(move.limitMs);
@@ -101,9 +110,9 @@ export const addMove: AddCommand = ({ register, context, action }) => {
             await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
             const requestedAt = context.clock.now();
             await queueIntent(name, { ...intent, service: move.service }, paths, context);
-            const code = await waitForMove({ ...awaited, isCancelled: true }, context);
+            const code = await waitForMove({ ...awaited, requestedAt, isCancelled: true }, context);
             if (code === EXIT.success || context.signal.aborted) return code;
-            const latest = (await observe()).record.backups?.move;
+            const latest = await readMove();
             const hasSwitched = latest?.why === undefined && (latest?.phase === 'aside' || latest?.phase === 'over');
             if (latest?.to !== node && !(hasSwitched && lastRequestOf(latest) < requestedAt)) return code;
             printStderr(context, `${service} moves back to ${node}.`);
@@ -122,21 +131,21 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         const { withReportedDirectories } = await import('../../model/data/volatile-data.ts');
         const current = withRecordedDisplacements(swarm.value, record);
         const live = current.services.find((one) => one.name === service);
-        const request = queued.findLast((one) => one.service === service);
+        const request = requests.at(-1);
         if (live && request) {
           const isCancelled = hostnameOfService(live, current) === node;
           if (request.to === node) printStderr(context, `${service} already has a queued request for ${node}.`);
           else if (isCancelled) {
-            const steps = queued.filter(({ at }) => at >= request.at).map(describeDrop);
+            const steps = queued.slice(queued.findIndex((one) => one.service === service)).map(describeDrop);
             await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
             await queueIntent(name, intent, paths, context);
           }
-          const awaited = { name, service, replicas: live.replicas ?? 1, since: request.at, statusDir: paths.status };
+          const awaited = { ...common, since: request.at };
           if (request.to === node || isCancelled) return waitForMove({ ...awaited, isCancelled }, context);
         }
         const movable = mayMove(service, node, withReportedDirectories(current, record.backups));
         if (!movable.ok) throw badInput(movable.problem);
-        const { from, sources, replicas } = movable.value;
+        const { from, sources } = movable.value;
         const names = servicesInMove(movable.value);
         const serviceList = names.join(' and ');
         const [verb, pronoun] = names.length === 1 ? ['runs', 'it'] : ['run', 'them'];
@@ -159,7 +168,7 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         printStderr(context, `To cancel: ${SKEP.move(name, service, from)}`);
         const since = context.clock.now();
         await queueIntent(name, intent, paths, context);
-        return waitForMove({ name, service, replicas, since, statusDir: paths.status }, context);
+        return waitForMove({ ...common, since }, context);
       });
     }),
   );

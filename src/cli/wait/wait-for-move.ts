@@ -1,6 +1,7 @@
 import { EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
+import { lastRequestOf, type Move as RecordedMove } from '../../model/data/move.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
@@ -18,10 +19,13 @@ type Move = NonNullable<ClusterStatus['move']>;
 interface AwaitedMove {
   readonly name: string;
   readonly service: string;
-  /** 0 if the service was already stopped, and so is not expected to run. */
-  readonly replicas: number;
+  readonly to: string;
   /** When the move was requested, in ms since the epoch. */
   readonly since: number;
+  /** When this command queued a later request for it. */
+  readonly requestedAt?: number;
+  /** Reads the last move from the cluster record. Undefined if that fails. */
+  readonly readMove: () => Promise<RecordedMove | undefined>;
   readonly statusDir: string;
   /** The operator has cancelled the move, so success means that the service stays on its node. */
   readonly isCancelled?: boolean;
@@ -31,49 +35,72 @@ interface AwaitedMove {
  * Waits until the moving service runs again, and returns the exit code. Prints each change of progress to stderr. The move
  * continues if the command is interrupted, or fails for lack of a controller.
  */
-export async function waitForMove(
-  { name, service, replicas, since, statusDir, isCancelled = false }: AwaitedMove,
-  context: CliContext,
-): Promise<number> {
-  const moveIn = (file: StatusFile | null): Move | undefined => {
-    const move = file?.status.move;
-    return move?.service === service && Date.parse(move.askedAt) >= since ? move : undefined;
-  };
+export async function waitForMove(awaited: AwaitedMove, context: CliContext): Promise<number> {
+  const { name, service, since, requestedAt = since, statusDir, readMove } = awaited;
+  const isAwaited = (move: Pick<Move, 'service' | 'to'>, askedAt: number): boolean =>
+    move.service === service && askedAt >= since && (awaited.isCancelled || move.to === awaited.to);
+  const isResult = (move: Move): boolean => isAwaited(move, Date.parse(move.askedAt));
   let last: Move | undefined;
+  let lastOther: Move | undefined;
   async function warn(headline: string): Promise<void> {
     const advice = startControllerAdvice(await readController(statusDir));
     printStderr(context, printable(`${headline} ${describeWithoutController(service, last)} ${advice}`));
   }
-  const onNoController = () => warn('No controller is running.');
-  const outcome = await followStatus(
-    { cluster: name, statusDir, graceMs: GRACE_MS, onNoController },
-    context,
-    (file) => {
-      const move = moveIn(file);
-      if (!move) return undefined;
-      const { state, because, from, to, awaySeconds } = move;
-      const downtime = awaySeconds === undefined ? '' : ` Downtime: ${awaySeconds} s.`;
-      if (state === 'Moved') {
-        print(context, printable(`${name}: ${service} moved from ${from} to ${to}: ${because}.${downtime}`));
-        if (isCancelled) printStderr(context, `${name}: the cancellation came too late.`);
-        return isCancelled || (awaySeconds === undefined && replicas > 0) ? EXIT.failure : EXIT.success;
-      }
-      if (state === 'NotMoved') {
-        printStderr(context, printable(`${name}: ${service} was not moved: ${because}.${downtime}`));
-        return isCancelled ? EXIT.success : EXIT.failure;
-      }
-      if (because !== last?.because)
-        printStderr(context, `${timeOfDay(context.clock.now())} ${printable(`${service}  ${because}`)}`);
-      last = move;
-      return undefined;
-    },
-  );
-  if (outcome.end === 'done') return outcome.value;
-  if (outcome.end === 'noController') {
-    await warn(`No controller has run for ${describeDuration(GRACE_MS)}.`);
-    printStderr(context, `The next controller continues with this request. To follow it, run: ${SKEP.status(name)}`);
+  /** Returns the awaited move once it has ended, and any other move whenever its state changes. */
+  function check(file: StatusFile | null): Move | undefined {
+    const move = file?.status.move;
+    if (!move) return undefined;
+    if (!isResult(move))
+      return move.askedAt === lastOther?.askedAt && move.state === lastOther.state ? undefined : move;
+    if (move.state === 'Moved' || move.state === 'NotMoved') return move;
+    if (move.because !== last?.because)
+      printStderr(context, `${timeOfDay(context.clock.now())} ${printable(`${service}  ${move.because}`)}`);
+    last = move;
+    return undefined;
   }
-  return EXIT.failure;
+  const onNoController = () => warn('No controller is running.');
+  const following = { cluster: name, statusDir, graceMs: GRACE_MS, onNoController };
+  for (;;) {
+    const outcome = await followStatus(following, context, check);
+    if (outcome.end === 'noController') {
+      await warn(`No controller has run for ${describeDuration(GRACE_MS)}.`);
+      printStderr(context, `The next controller continues with this request. To follow it, run: ${SKEP.status(name)}`);
+    }
+    if (outcome.end !== 'done') return EXIT.failure;
+    if (isResult(outcome.value)) return reportResult(outcome.value, awaited, context);
+    lastOther = outcome.value;
+    const recorded = await readMove();
+    if (recorded && !isAwaited(recorded, recorded.asked) && lastRequestOf(recorded) >= requestedAt) {
+      const cause = last ? 'a later move has replaced its result' : 'a cancellation has dropped it';
+      printStderr(
+        context,
+        printable(`${name}: the request for ${service} has ended: ${cause}. See ${SKEP.status(name)}`),
+      );
+      return EXIT.failure;
+    }
+  }
+}
+
+/** Prints how the move has ended, and returns the exit code. */
+async function reportResult(
+  { service, state, because, from, to, askedAt, awaySeconds }: Move,
+  { name, isCancelled, readMove }: AwaitedMove,
+  context: CliContext,
+): Promise<number> {
+  const downtime = awaySeconds === undefined ? '' : ` Downtime: ${awaySeconds} s.`;
+  if (state === 'NotMoved') {
+    printStderr(context, printable(`${name}: ${service} was not moved: ${because}.${downtime}`));
+    return isCancelled ? EXIT.success : EXIT.failure;
+  }
+  print(context, printable(`${name}: ${service} moved from ${from} to ${to}: ${because}.${downtime}`));
+  if (isCancelled) {
+    printStderr(context, `${name}: the cancellation came too late.`);
+    return EXIT.failure;
+  }
+  if (awaySeconds !== undefined) return EXIT.success;
+  // Only the move knows whether the service should run: other work may have had it stopped at the time of the request.
+  const recorded = await readMove();
+  return recorded?.asked === Date.parse(askedAt) && recorded.replicas === 0 ? EXIT.success : EXIT.failure;
 }
 
 /** A controller can exit between an update of the service and its next status, so this is the last known state. */

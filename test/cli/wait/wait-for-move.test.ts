@@ -12,7 +12,14 @@ it.each([
   const askedAt = new Date(NOW).toISOString();
   const move = { service: 'db', from: 'w1', to: 'w2', state, because: '', askedAt, awaySeconds: 3 };
   await putStatus(dir, aStatus('demo', { move }));
-  const awaited = { name: 'demo', service: 'db', replicas: 1, since: NOW, statusDir: join(dir, 'status') };
+  const awaited = {
+    name: 'demo',
+    service: 'db',
+    to: 'w2',
+    since: NOW,
+    statusDir: join(dir, 'status'),
+    readMove: async () => undefined,
+  };
   expect(await waitForMove({ ...awaited, isCancelled: true }, context)).toBe(code);
 });
 
@@ -40,7 +47,14 @@ it.each([
       if (line.includes(text)) printedAt.push(clock.now() - NOW);
       stderr.write(line);
     };
-    const awaited = { name: 'demo', service: 'db', replicas: 1, since: NOW, statusDir: join(dir, 'status') };
+    const awaited = {
+      name: 'demo',
+      service: 'db',
+      to: 'w2',
+      since: NOW,
+      statusDir: join(dir, 'status'),
+      readMove: async () => undefined,
+    };
     const code = await waitForMove(awaited, { ...context, clock: { ...clock, sleep }, stderr: { ...stderr, write } });
     expect([code, printedAt]).toEqual([1, [0, 120_000]]);
     expect(stderr.text()).toContain('skep run');
