@@ -3,7 +3,13 @@ import type { Move } from '../../../model/data/move.ts';
 import { reasonUnmovable } from '../../../model/data/unmovable.ts';
 import { reasonVolatile } from '../../../model/data/volatile-data.ts';
 import { describeDisplacement, nodesRunning } from '../../../model/data/volume-locations.ts';
-import { pinnedNodeFromConstraints, pinnedNodeFromLabels, withPinnedNode } from '../../../model/policy/pinned-node.ts';
+import {
+  isAwaitingRestore,
+  NOWHERE,
+  pinnedNodeFromConstraints,
+  pinnedNodeFromLabels,
+  withPinnedNode,
+} from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
@@ -38,6 +44,12 @@ export function mayMove(name: string, destination: string, swarm: SwarmView): Re
     users.map((groupMember) => reasonUnmovable(groupMember, service)).find((reason) => reason !== null) ??
     volatileReasonAmong(group);
   if (unmovableReason) return fail(unmovableReason);
+  // Such a pin names no node.
+  const parked = group.find((one) => isAwaitingRestore(one) || pinnedNodeFromConstraints(one) === NOWHERE);
+  if (parked)
+    return fail(
+      `${parked.name} is waiting for a ${isAwaitingRestore(parked) ? 'restore' : 'move'} of its data; repeat the command once it runs again`,
+    );
   const from = hostnameOfService(service, swarm);
   if (from === null)
     return fail(`${name} is neither running nor pinned to a node, so skep cannot tell which node has its data`);

@@ -258,9 +258,11 @@ function planPhase(
       const elapsedMs = now - move.roundAt;
       const isShrinking =
         elapsedMs > SHORT_ROUND_MS && elapsedMs < (move.roundMs ?? Number.POSITIVE_INFINITY) * SHRINK_FACTOR;
-      if (rounds < MIN_ROUNDS || (isShrinking && rounds < MAX_ROUNDS))
+      // A long round may have included a pause, or a wait for an image or a deployment.
+      const isTooLong = elapsedMs > move.limitMs;
+      if (rounds < MIN_ROUNDS || ((isShrinking || isTooLong) && rounds < MAX_ROUNDS))
         return transitionTo('copy', { rounds, roundAt: now, roundMs: elapsedMs });
-      if (elapsedMs > move.limitMs)
+      if (isTooLong)
         return {
           next: cancelMove(
             move,

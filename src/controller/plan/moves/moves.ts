@@ -3,6 +3,7 @@ import type { BackupsRecord } from '../../../model/data/backups.ts';
 import { declaredUserOf } from '../../../model/data/data-users.ts';
 import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isStoppedByMove, lastRequestOf, type Move, type MoveOrder, servicesInMove } from '../../../model/data/move.ts';
+import { pendingRequests } from '../../../model/data/requests.ts';
 import { copiesOfSources, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Intent } from '../../../model/record.ts';
@@ -77,7 +78,9 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
   const request = work
     ? undefined
     : record.intents.find((intent) => intent.kind === 'move' && intent.at > lastRequestOf(move));
-  if (!request) return null;
+  // A restore was confirmed for the node that had the data then. Only the record of the last move shows that it has left.
+  const awaitsRestore = desired.spec.spec.backups && pendingRequests(record).some(({ ref }) => ref.kind !== 'Backup');
+  if (!request || awaitsRestore) return null;
   return move && request.at < move.since && Math.abs(now - move.since) < RESULT_VISIBLE_MS
     ? { steps: [], nextRecord: { move }, requeueAfterMs: POLL_MS.running }
     : { steps: [], nextRecord: { move: startRequestedMove(request, situation) }, requeueAfterMs: REQUEUE_MS };

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { createBackupListings } from '../../../../src/controller/backup-listings.ts';
+import type { MachineId } from '../../../../src/model/ids.ts';
 import { pinnedNodeFromConstraints } from '../../../../src/model/policy/pinned-node.ts';
 import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
 import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
@@ -10,11 +12,11 @@ import { aShop, FILES } from '../data-moves/shop.ts';
 const MINUTE = 60_000;
 const SERVICES = { db: app('rows', labelled(FILES)), side: app('rows', labelled(HOME)) };
 
-async function twoWorkers() {
-  const shop = await aShop(SERVICES, 2);
+async function twoWorkers(services: object = SERVICES) {
+  const shop = await aShop(services, 2);
   const { worlds, cluster, clock } = shop.sim;
   const world = () => worlds.read(cluster) ?? expect.fail('the cluster is gone');
-  const from = shop.status().backups?.[0]?.node ?? '';
+  const from = shop.status().backups?.find(({ service }) => service === 'shop_db')?.node ?? '';
   const to = shop.first.find((id) => id.includes('web') && id !== from) ?? '';
   return {
     ...{ ...shop, from, to },
@@ -52,6 +54,88 @@ describe('a move that is queued on a paused cluster', () => {
   it('is not queued again by the same command', async () => {
     const { shop, cli } = await aQueuedMove();
     expect(await cli.run('move', 'demo', 'shop_db', shop.to), said(cli)).toBe(0);
+    expect(shop.move()?.why).toBeUndefined();
+  });
+});
+
+describe('a move that is queued behind another', () => {
+  it('is canceled while the canceled move before it still cleans up', async () => {
+    const shop = await twoWorkers();
+    shop.start();
+    await shop.untilPhase('last-copy');
+    shop.ask('pause', { until: shop.sim.clock.now() + 90_000 });
+    await shop.untilPhase('tidy');
+    shop.start();
+    await shop.wait(1_000);
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    expect(await cli.run('move', 'demo', 'shop_db', shop.from), said(cli)).toBe(0);
+    await shop.wait(MINUTE);
+    expect(shop.pins()).toEqual([shop.from, shop.from]);
+  });
+
+  it('fails its command if a cancellation drops it', async () => {
+    const shop = await twoWorkers({ ...SERVICES, web: app('uploads', labelled(FILES)) });
+    const to = shop.pins()?.at(-1) === shop.to ? shop.from : shop.to;
+    shop.start();
+    await shop.untilPhase('copy');
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    const readInbox = shop.sim.hooks.beforePass;
+    shop.sim.hooks.beforePass = async () => {
+      await readInbox?.();
+      if (shop.move()?.phase === 'bring') shop.ask('move', { service: 'shop_db', to: shop.from });
+    };
+    expect(await cli.run('move', 'demo', 'shop_web', to), said(cli)).toBe(1);
+    expect(said(cli)).toContain('a cancellation has dropped it');
+  });
+
+  it('is refused without advice to rename a volume while a sharer is stopped', async () => {
+    const shop = await twoWorkers();
+    shop.start();
+    await shop.untilPhase('last-copy');
+    const cli = await createCliBeside(shop.sim);
+    expect(await cli.run('move', 'demo', 'shop_db', 'third'), said(cli)).toBe(2);
+    expect(said(cli)).toContain('shop_side is waiting for a move');
+  });
+
+  it('does not overtake a restore that has waited for the first', async () => {
+    const shop = await twoWorkers();
+    const { ports, clock } = shop.sim;
+    Object.assign(ports, { listings: createBackupListings(Reflect.get(ports, 'stores'), clock) });
+    shop.start();
+    await shop.untilPhase('last-copy');
+    shop.ask('move', { service: 'shop_other', to: shop.to });
+    await shop.wait(1);
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    expect(await cli.run('restore', 'demo', 'shop_db'), said(cli)).toBe(1);
+    expect(shop.pins()).toEqual([shop.to, shop.to]);
+  });
+});
+
+describe('a move that is requested while a backup has stopped its service', () => {
+  it('fails its command if the service does not start on the destination', async () => {
+    const shop = await twoWorkers({ db: app('rows', labelled({ ...FILES, 'skep.backup': 'stop' })) });
+    const { acts, cluster, worlds, hooks } = shop.sim;
+    shop.ask('save', { service: 'shop_db' });
+    await shop.until(() => worlds.read(cluster)?.swarms[0]?.services[0]?.replicas === 0);
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    const readInbox = hooks.beforePass;
+    hooks.beforePass = async () => {
+      await readInbox?.();
+      if (shop.pins()?.[0] === shop.to && shop.machines().includes(shop.to))
+        await acts.removeMachine(cluster, shop.to as MachineId);
+    };
+    expect(await cli.run('move', 'demo', 'shop_db', shop.to), said(cli)).toBe(1);
+    expect(said(cli)).toContain('moved from');
+  });
+});
+
+describe('a move that is paused during a catch-up round', () => {
+  it('does not take the pause for the duration of its final copy', async () => {
+    const shop = await twoWorkers();
+    shop.ask('move', { service: 'shop_db', to: shop.to, limitMs: MINUTE });
+    await shop.until(() => shop.move()?.rounds === 1);
+    shop.ask('pause', { until: shop.sim.clock.now() + 2 * MINUTE });
+    await shop.untilPhase('over');
     expect(shop.move()?.why).toBeUndefined();
   });
 });
