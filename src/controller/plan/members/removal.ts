@@ -171,10 +171,10 @@ function planLeaving(
     const what = `${machine.id}: ${why}; it is drained once ${announced.after}`;
     return { what, recheckMs: DRAIN_RECHECK_MS };
   }
-  const stopped = !announced && member.state !== 'down' && serviceStoppedOn(member.hostname, situation);
+  const isUrgent = announced?.isUrgent ?? false;
+  const stopped = !isUrgent && member.state !== 'down' && serviceStoppedOn(member.hostname, situation);
   if (stopped)
     return { what: `${machine.id} is not drained while skep has stopped ${stopped}`, recheckMs: DRAIN_RECHECK_MS };
-  const isUrgent = announced?.isUrgent ?? false;
   const drain = planDrain(situation.record.cluster, {
     machine,
     member,
