@@ -167,7 +167,8 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
         printStderr(context, `To cancel: ${SKEP.move(name, service, from)}`);
         const since = context.clock.now();
-        await queueIntent(name, intent, paths, context);
+        const agreed = current.services.flatMap((one) => (one.displaced && names.includes(one.name) ? one.name : []));
+        await queueIntent(name, { ...intent, ...(agreed.length > 0 && { agreed }) }, paths, context);
         return waitForMove({ ...common, since }, context);
       });
     }),

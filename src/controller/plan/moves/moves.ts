@@ -4,6 +4,7 @@ import { declaredUserOf } from '../../../model/data/data-users.ts';
 import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isStoppedByMove, lastRequestOf, type Move, type MoveOrder, servicesInMove } from '../../../model/data/move.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
+import { describeDisplacement } from '../../../model/data/volume-locations.ts';
 import { copiesOfSources, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Intent } from '../../../model/record.ts';
@@ -90,7 +91,22 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
 function startRequestedMove(request: Intent, situation: LiveSituation): Move {
   const move = startMove(request, situation);
   const canceled = applyCancellation(move, situation);
-  return canceled === move ? move : { ...canceled, phase: 'over' };
+  if (canceled !== move) return { ...canceled, phase: 'over' };
+  const why = move.why ?? unconfirmedDisplacement(move, request, situation.swarm);
+  return why === null ? move : { ...move, phase: 'over', why };
+}
+
+/**
+ * Why the move must not start, if a service has left its data since the prompt. The move would make the volume that the
+ * service runs on, which may be empty, its current data. Otherwise null.
+ */
+function unconfirmedDisplacement(move: Move, { agreed }: Intent, { services }: SwarmView): string | null {
+  const service = services.find(
+    ({ name, displaced }) => displaced && servicesInMove(move).includes(name) && !agreed?.includes(name),
+  );
+  return service?.displaced
+    ? `${describeDisplacement(service.name, service.displaced)}, which the request did not confirm; decide which copy is current before you repeat the move`
+    : null;
 }
 
 /** The move with the labelled volumes that its destination lists, so that their deletion before the switch is noticed. */

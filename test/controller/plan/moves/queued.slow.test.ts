@@ -129,6 +129,24 @@ describe('a move that is requested while a backup has stopped its service', () =
   });
 });
 
+describe('a move whose service has left its data since the request', () => {
+  it('does not make the empty volume current until an operator confirms that', async () => {
+    const shop = await aShop({ db: app('rows', labelled({ 'skep.backup': 'files' })) }, 3);
+    const { acts, cluster, clock } = shop.sim;
+    const from = shop.status().backups?.[0]?.node ?? '';
+    const [to = ''] = shop.first.filter((id) => id.includes('web') && id !== from);
+    const drainAt = clock.now() + 3 * MINUTE;
+    shop.ask('pause', { until: drainAt + MINUTE });
+    shop.ask('move', { service: 'shop_db', to, limitMs: 5 * MINUTE });
+    await shop.until(() => clock.now() >= drainAt);
+    await acts.drainByHand(cluster, from as MachineId);
+    await shop.untilPhase('over');
+    expect(shop.status().move).toMatchObject({ state: 'NotMoved', because: expect.stringContaining(from) });
+    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    expect(await cli.run('move', 'demo', 'shop_db', to), said(cli)).toBe(0);
+  });
+});
+
 describe('a move that is paused during a catch-up round', () => {
   it('does not take the pause for the duration of its final copy', async () => {
     const shop = await twoWorkers();
