@@ -1,5 +1,4 @@
-import { describe, expect, it } from 'vitest';
-import { createBackupListings } from '../../../../src/controller/backup-listings.ts';
+import { describe, expect, it, vi } from 'vitest';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { pinnedNodeFromConstraints } from '../../../../src/model/policy/pinned-node.ts';
 import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
@@ -27,6 +26,19 @@ async function twoWorkers(services: object = SERVICES) {
       world().machines.flatMap((machine) =>
         Object.keys(writesIn(world(), machine, sourceOn(machine, 'shop_rows'))).length > 0 ? machine.id : [],
       ),
+    /** A command that sees the present phase: after its first reconciliation, the controller waits for the command's output. */
+    async promptCli(beforePass = () => {}) {
+      const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+      const readInbox = shop.sim.hooks.beforePass;
+      let passes = 0;
+      shop.sim.hooks.beforePass = async () => {
+        if (passes++ === 1) await vi.waitUntil(() => said(cli) !== '', { timeout: 30_000, interval: 5 });
+        await readInbox?.();
+        beforePass();
+      };
+      return cli;
+    },
+    isQueued: (name: string) => world().record?.intents.some(({ service }) => service === name),
     async wait(ms: number) {
       const end = clock.now() + ms;
       await shop.until(() => clock.now() >= end);
@@ -67,7 +79,7 @@ describe('a move that is queued behind another', () => {
     await shop.untilPhase('tidy');
     shop.start();
     await shop.wait(1_000);
-    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    const cli = await shop.promptCli();
     expect(await cli.run('move', 'demo', 'shop_db', shop.from), said(cli)).toBe(0);
     await shop.wait(MINUTE);
     expect(shop.pins()).toEqual([shop.from, shop.from]);
@@ -78,12 +90,10 @@ describe('a move that is queued behind another', () => {
     const to = shop.pins()?.at(-1) === shop.to ? shop.from : shop.to;
     shop.start();
     await shop.untilPhase('copy');
-    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
-    const readInbox = shop.sim.hooks.beforePass;
-    shop.sim.hooks.beforePass = async () => {
-      await readInbox?.();
-      if (shop.move()?.phase === 'bring') shop.ask('move', { service: 'shop_db', to: shop.from });
-    };
+    const cli = await shop.promptCli(() => {
+      const isDue = shop.isQueued('shop_web') && shop.move()?.why === undefined;
+      if (isDue) shop.ask('move', { service: 'shop_db', to: shop.from });
+    });
     expect(await cli.run('move', 'demo', 'shop_web', to), said(cli)).toBe(1);
     expect(said(cli)).toContain('a cancellation has dropped it');
   });
@@ -92,21 +102,20 @@ describe('a move that is queued behind another', () => {
     const shop = await twoWorkers();
     shop.start();
     await shop.untilPhase('last-copy');
-    const cli = await createCliBeside(shop.sim);
+    const cli = await shop.promptCli();
     expect(await cli.run('move', 'demo', 'shop_db', 'third'), said(cli)).toBe(2);
     expect(said(cli)).toContain('shop_side is waiting for a move');
   });
 
   it('does not overtake a restore that has waited for the first', async () => {
     const shop = await twoWorkers();
-    const { ports, clock } = shop.sim;
-    Object.assign(ports, { listings: createBackupListings(Reflect.get(ports, 'stores'), clock) });
+    const from = Date.parse(shop.status().backups?.[0]?.lastGoodAt ?? '');
     shop.start();
     await shop.untilPhase('last-copy');
     shop.ask('move', { service: 'shop_other', to: shop.to });
-    await shop.wait(1);
-    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
-    expect(await cli.run('restore', 'demo', 'shop_db'), said(cli)).toBe(1);
+    shop.ask('restore', { service: 'shop_db', from, to: shop.from });
+    await shop.wait(2 * MINUTE);
+    expect(JSON.stringify(shop.status().backupRequests)).toContain(`has moved to ${shop.to}`);
     expect(shop.pins()).toEqual([shop.to, shop.to]);
   });
 });
@@ -163,7 +172,7 @@ describe('a cancellation that arrives after the switch', () => {
     const shop = await twoWorkers();
     shop.start();
     await shop.untilPhase('start');
-    const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+    const cli = await shop.promptCli();
     expect(await cli.run('move', 'demo', 'shop_db', shop.from), said(cli)).toBe(0);
     expect([said(cli), shop.pins()]).toEqual([expect.stringContaining('came too late'), [shop.from, shop.from]]);
   });
