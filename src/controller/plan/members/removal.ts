@@ -282,9 +282,9 @@ function managerHold(machine: string, { spec }: Desired): Hold {
   };
 }
 
-/** A service that a move, backup or restore has stopped on this node. It has no task that would hold the drain, and must be able to start again. */
+/** A service that a move, backup or restore has stopped, and may start on this node. It has no task that would hold the drain. */
 function serviceStoppedOn(hostname: string, { record }: LiveSituation): string | undefined {
   const { move, operation } = record.backups ?? {};
-  if (move?.from === hostname && isStoppedByMove(move)) return move.service;
+  if (move && [move.from, move.to].includes(hostname) && isStoppedByMove(move)) return move.service;
   return operation?.node === hostname ? servicesStoppedBy(operation)[0] : undefined;
 }

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import type { MachineId } from '../../../../src/model/ids.ts';
 import { app, labelled } from '../data/data-cluster.ts';
 import { aShop, FILES } from '../data-moves/shop.ts';
 
@@ -41,4 +42,15 @@ it('an aborted rollout stays held while a backup has stopped a service', async (
   shop.ask('save', { service: 'shop_db' });
   await shop.until(() => !isHeld() || shop.status().backupRequests?.[0]?.state === 'Succeeded');
   expect(isHeld()).toBe(true);
+});
+
+it('a destination that is due for removal at the switch is not drained under its new service', async () => {
+  const shop = await aShop({ db: app('rows', labelled(FILES)) }, 2);
+  const to = shop.first.find((id) => id.includes('web') && id !== shop.status().backups?.[0]?.node) ?? '';
+  await shop.sim.acts.labelByHand(shop.sim.cluster, to as MachineId, { 'skep.data': 'discard' });
+  shop.ask('move', { service: 'shop_db', to, limitMs: 300_000 });
+  await shop.untilPhase('start');
+  shop.commit('first', {}, { workers: [{ name: 'web', count: 1 }] });
+  await shop.untilPhase('over');
+  expect(shop.status().move).toMatchObject({ state: 'Moved', awaySeconds: expect.any(Number) });
 });
