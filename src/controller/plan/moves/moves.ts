@@ -79,13 +79,22 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
   const request = work
     ? undefined
     : record.intents.find((intent) => intent.kind === 'move' && intent.at > lastRequestOf(move));
-  // A restore was confirmed for the node that had the data then. Only the record of the last move shows that it has left.
-  const awaitsRestore = desired.spec.spec.backups && pendingRequests(record).some(({ ref }) => ref.kind !== 'Backup');
-  if (!request || awaitsRestore) return null;
+  if (!request || (move && hasOvertakenRestore(move, situation))) return null;
   return move && request.at < move.since && Math.abs(now - move.since) < RESULT_VISIBLE_MS
     ? { steps: [], nextRecord: { move }, requeueAfterMs: POLL_MS.running }
     : { steps: [], nextRecord: { move: startRequestedMove(request, situation) }, requeueAfterMs: REQUEUE_MS };
 }
+
+/**
+ * Whether a restore of a moved service has waited for this move. It was confirmed for the source, and only the record of
+ * this move shows that the data has left, so the next move must not replace that record yet.
+ */
+const hasOvertakenRestore = (move: Move, { record, desired }: LiveSituation): boolean =>
+  desired.spec.spec.backups !== undefined &&
+  move.why === undefined &&
+  pendingRequests(record).some(
+    ({ ref, service }) => ref.kind === 'Restore' && ref.at < move.since && servicesInMove(move).includes(service),
+  );
 
 /** The initial state of an operator's move. One that was canceled while it was queued has nothing to clean up. */
 function startRequestedMove(request: Intent, situation: LiveSituation): Move {
