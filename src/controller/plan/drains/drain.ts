@@ -1,5 +1,5 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
-import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { AWS_CLI, REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
 import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
@@ -9,7 +9,7 @@ import type { Wait } from '../../../model/plan.ts';
 import type { Step } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { intentOf } from '../nodes.ts';
+import { describeUnreachableEngine, intentOf } from '../nodes.ts';
 import { setNode } from '../set-node.ts';
 import { recheckAfter } from '../situation.ts';
 import { leftBehindHold, volatileDataHold } from './left-behind.ts';
@@ -72,7 +72,7 @@ export function planDrain(cluster: string, request: DrainRequest): Drain {
   const intent = intentOf(member);
   const isManagedDrain = intent === 'remove' || intent === 'replace';
   if (isManagedDrain && member.availability === 'drain')
-    return waitUntilTimeout(cluster, request, pendingAfterDrain(request), { kind: 'over' });
+    return waitUntilTimeout(cluster, request, pendingAfterDrain(request), endOfDrain(request));
   if (request.isUrgent) return { kind: 'begin', step: drainStep(request, 'drain', member.labels[LABEL.strength]) };
   const hold = drainSafetyHold(cluster, request);
   if (hold) return { kind: 'held', hold };
@@ -91,6 +91,30 @@ export function planDrain(cluster: string, request: DrainRequest): Drain {
   return {
     kind: 'begin',
     step: drainStep(request, 'pause', undefined, `${mustLeaveFirst.map(({ name }) => name).join(', ')} first`),
+  };
+}
+
+/**
+ * The result of a drain whose tasks have left. The removal waits for an unreachable engine while the swarm lists its node as
+ * up, because skep cannot check the disk. Self-healing sees no fault in such a node, so that wait ends in a hold.
+ */
+function endOfDrain({ machine, member, pool, now, comesBack, isUrgent }: DrainRequest): Drain {
+  const isSilent = machine.state === 'running' && machine.engine === null && member.state === 'ready';
+  const isOverdue = now > drainStartOf(member, now) + pool.rollout.drainTimeoutMs;
+  if (!isSilent || !isOverdue || comesBack || isUrgent) return { kind: 'over' };
+  return {
+    kind: 'held',
+    hold: {
+      reason: 'DrainTimedOut',
+      what: `remove ${member.hostname}`,
+      why: `the node is drained, but skep cannot check its disk: ${describeUnreachableEngine(machine)}`,
+      ...clearedBy(
+        `restore skep's access to the engine of ${machine.id}`,
+        machine.instance
+          ? commandStep('or stop the instance, so that the swarm lists it as down: ', AWS_CLI.stopInstance(machine.id))
+          : 'or shut the machine down, so that the swarm lists it as down',
+      ),
+    },
   };
 }
 

@@ -87,9 +87,13 @@ export function localDataAdvice(
   const withoutMove = protectedData.length > 0 ? 'copy the data to another node' : 'the node responds again';
   const waysToDiscard = discards.length > 0 ? discards : [`${DELETION}remove its machine manually`];
   const offersOnlyNode = moves.length > 0 && intent === 'replace';
+  // A termination stops the services, and a move does so only briefly.
+  const waysToKeep =
+    machine.leaving && ofInstance && moves.length > 0
+      ? [...moves, ...prefixed(or, safestFirst(ofInstance))]
+      : [ofInstance, ...(moves.length > 0 ? prefixed(or, safestFirst(...moves)) : [or + withoutMove])];
   return clearedBy(
-    ofInstance,
-    ...(moves.length > 0 ? prefixed(or, safestFirst(...moves)) : [or + withoutMove]),
+    ...waysToKeep,
     intent === 'remove' && 'or restore the previous node count',
     ...(hasLiveDataBesideLeftovers(protectedData, member, swarm, offersOnlyNode) ? [] : waysToDiscard)
       .slice(0, offersOnlyNode ? 1 : undefined)
@@ -220,8 +224,8 @@ interface ServiceData extends LocalDataItem {
 
 /**
  * The data that removing this machine would destroy. This is the data on the disk, plus the data used by the node's
- * tasks, because a task may have started after the engine was queried. If the listing is stale, a service that is pinned
- * to the node counts too, because a move may have delivered its data since.
+ * tasks, because a task may have started after the engine was queried. If the listing is stale or the engine is silent, a
+ * service that is pinned to the node counts too, because a move may have delivered its data since.
  */
 export function protectedDataOn(
   machine: Machine,
@@ -241,8 +245,10 @@ export function protectedDataOn(
         ![...free, ...protectedData].some((item) => matchesMountName(item.name, data)),
     );
     if (unlisted.length === 0) return [];
+    // A job keeps its pin after its data has left, so it must not hold a lost node.
+    const isListingOld = machine.hasStaleListing || (machine.engine === null && !isJob(service));
     const isHere =
-      (machine.hasStaleListing && pinnedNodeFromConstraints(service) === member.hostname) ||
+      (isListingOld && pinnedNodeFromConstraints(service) === member.hostname) ||
       tasksOn(member.id, swarm).some(({ serviceId }) => serviceId === id);
     if (!isHere) return [];
     return unlisted.map((data) => ({ kind: data.startsWith('/') ? 'folder' : 'volume', name: data, service: name }));
