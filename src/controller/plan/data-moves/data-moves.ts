@@ -107,7 +107,8 @@ function sourcesIn({ pools, rollout }: DataTurnInput, situation: LiveSituation):
 
 /**
  * The up-to-date node to which some of the source's data has gone, or from which it came before a revert. Otherwise the
- * newest one without data, while the pool exceeds its count.
+ * newest one without data, while the pool exceeds its count. A new service may have put data on the node that was launched
+ * for the source, so that one is the last choice.
  */
 function destinationOf(source: Node, snapshot: PoolSnapshot, situation: LiveSituation): Node | undefined {
   const { poolNodes, outdated, pool } = snapshot;
@@ -118,10 +119,10 @@ function destinationOf(source: Node, snapshot: PoolSnapshot, situation: LiveSitu
   const candidates = poolNodes
     .filter((node) => !outdated.has(node) && !isLeaving(node) && !(pool.role === 'manager' && isDemoted(node)))
     .sort((a, b) => b.machine.createdAt - a.machine.createdAt);
-  return (
-    candidates.find((node) => partners.includes(hostnameOf(node)) && hasGuardedData(node, situation)) ??
-    (hasDataSurge(snapshot, situation) ? candidates.find((node) => !hasGuardedData(node, situation)) : undefined)
-  );
+  const partner = candidates.find((node) => partners.includes(hostnameOf(node)) && hasGuardedData(node, situation));
+  if (partner || !hasDataSurge(snapshot, situation)) return partner;
+  const launched = situation.record.rollout?.surgeFor === source.machine.id ? candidates[0] : undefined;
+  return candidates.find((node) => !hasGuardedData(node, situation)) ?? launched;
 }
 
 const begunSourceOf = (sources: readonly Source[], { surgeFor }: Rollout): Source | undefined =>
@@ -235,9 +236,10 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
   if (obstacles.length > 0) return blockedBy(obstacles);
   if (groups.length === 0) return blockedBy([reasonMovedDataStays(node, situation)]);
   const services = servicesOfGroups(groups, swarm);
-  if (!isNext || !(turn.isTurn || destination)) return pinInAdvance(source, services, turn, situation);
-  if (!destination && hasDataSurge(snapshot, situation))
+  // No other node is replaced while a pool exceeds its count, so this source's turn would never come.
+  if (isNext && !destination && hasDataSurge(snapshot, situation))
     return blockedBy([`pool ${pool.name} already exceeds its count, and has no up-to-date node without data`]);
+  if (!isNext || !(turn.isTurn || destination)) return pinInAdvance(source, services, turn, situation);
 
   const gate = turn.gateFor(snapshot);
   if (!gate.open && gate.hold) {

@@ -20,7 +20,7 @@ import { raftOf } from '../../../model/swarm/quorum.ts';
 import { reachableNode } from '../backups/data-nodes.ts';
 import { currentCopies } from '../data/current-copies.ts';
 import { nodeNamed } from '../data/users.ts';
-import { type Verification, verificationsIn } from '../data/verification.ts';
+import { protectionProblemOf, type Verification, verificationsIn } from '../data/verification.ts';
 import { hasMoveSource, localDataAdvice, protectedDataOn } from '../drains/local-data.ts';
 import { checkMove, isMoveInProgress } from '../moves/moves.ts';
 import type { Node } from '../nodes.ts';
@@ -190,11 +190,16 @@ function remediesOf(
     ];
   }
   const { lacksBackup } = shortfall ?? {};
+  const destination = nodeNamed(to, situation);
+  const isUnprotected = destination && shortfall?.why === protectionProblemOf(destination, situation);
+  const diagnosis = isUnprotected
+    ? 'allow the actions in "Protect instances and disks" in docs/reference/aws-permissions.md'
+    : commandStep(
+        'find and fix the cause: ',
+        lacksBackup ? SKEP.listBackups(cluster, lacksBackup) : SKEP.explain(cluster, suspectOf(service, situation)),
+      );
   return [
-    commandStep(
-      'find and fix the cause: ',
-      lacksBackup ? SKEP.listBackups(cluster, lacksBackup) : SKEP.explain(cluster, suspectOf(service, situation)),
-    ),
+    destination?.machine.leaving ? `move the data to another node before ${to} is terminated` : diagnosis,
     !refusesDataWork(to, record, situation.data) &&
       checkMove(service, from, situation).ok &&
       commandStep('or move the current data back: ', SKEP.move(cluster, service, from)),
