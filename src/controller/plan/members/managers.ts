@@ -30,6 +30,7 @@ import {
 import { awaitsSuccessor, planHandoverWait, stayingManagers } from '../succession.ts';
 import { handoverWait } from './handover.ts';
 import { raftLogWait } from './raft-log.ts';
+import { stoppedServiceIn } from './stopped-service.ts';
 
 /** Polling interval for a manager that is leaving Raft. A demotion takes 0.04–1.2 s (measured). */
 const RAFT_RECHECK_MS = 150;
@@ -313,6 +314,13 @@ export function planManagerChanges(
   if (demotion.steps.length > 0 && awaitsSuccessor(situation, [...due, ...retiring])) {
     const handover = planHandoverWait(situation, [...due, ...retiring]);
     return { steps: [], holds: [...holds, ...handover.holds], waits: [...dead.waits, ...handover.waits] };
+  }
+  const stopped = stoppedServiceIn(situation);
+  const isUrgent = (step: Step): boolean =>
+    due.some((node) => !undeclared.includes(node) && 'node' in step && node.member?.id === step.node);
+  if (stopped !== undefined && !demotion.steps.every(isUrgent)) {
+    const what = `no healthy manager is demoted while skep has stopped ${stopped}`;
+    return { steps: [], holds, waits: [...dead.waits, { what, recheckMs: SLOW_RECHECK_MS }] };
   }
   const catchUpWait = handoverWait(demotion.steps, situation);
   return catchUpWait

@@ -1,5 +1,3 @@
-import { isStoppedByMove } from '../../../model/data/move.ts';
-import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Desired } from '../../../model/desired.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { Machine } from '../../../model/observed.ts';
@@ -34,6 +32,7 @@ import { EMPTY_PARTIAL_PLAN, isLive, merge, type PartialPlan, type Situation, SL
 import { planGoneMembers } from './gone-members.ts';
 import { planManagerChanges, roleOnlyManagerRemovals } from './managers.ts';
 import { planDrainCancellations, planShrinking } from './removal.ts';
+import { stoppedServiceIn } from './stopped-service.ts';
 
 /** Turns a machine with a reachable engine into an admitted node: images, join, labels, role, availability. */
 
@@ -219,8 +218,7 @@ export function planMembers(
  * has no task that would hold a drain or a label change, and could not start again afterwards.
  */
 function correctNodes(situation: Situation, nodes: readonly Node[]): DriftCorrectionPlan {
-  const { move, operation } = situation.record.backups ?? {};
-  const stopped = move && isStoppedByMove(move) ? move.service : servicesStoppedBy(operation)[0];
+  const stopped = stoppedServiceIn(situation);
   const plan = planNodeCorrections(situation, nodes);
   if (stopped === undefined || plan.steps.length === 0) return plan;
   const inactive = nodes.filter(({ member }) => member?.availability !== 'active');

@@ -54,3 +54,18 @@ it('a destination that is due for removal at the switch is not drained under its
   await shop.untilPhase('over');
   expect(shop.status().move).toMatchObject({ state: 'Moved', awaySeconds: expect.any(Number) });
 });
+
+it('three managers do not become two while a backup has stopped the service that holds one', async () => {
+  const shop = await aShop({ db: app('rows', labelled({ ...FILES, 'skep.backup': 'stop' })) });
+  await shop.sim.acts.labelByHand(shop.sim.cluster, shop.first[0] as MachineId, { 'skep.data': 'discard' });
+  const declare = (count: number) => shop.commit('second', { moveData: false }, { managers: { count } });
+  declare(3);
+  await shop.until(() => shop.machines().length === 3);
+  await shop.untilHeld();
+  declare(1);
+  await shop.untilHeld();
+  shop.ask('save', { service: 'shop_db' });
+  await shop.until(() => shop.status().backupRequests?.[0]?.state === 'Succeeded');
+  await shop.untilHeld();
+  expect(shop.machines()).toHaveLength(3);
+});
