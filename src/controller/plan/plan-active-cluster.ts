@@ -18,7 +18,7 @@ import { withAddressHold } from './data-moves/address-hold.ts';
 import { withMove } from './data-moves/attempts.ts';
 import { planDataMoves } from './data-moves/data-moves.ts';
 import { withDataReports } from './data-moves/report.ts';
-import { planLeftDisks } from './drains/local-data.ts';
+import { hasGuardedData, planLeftDisks } from './drains/local-data.ts';
 import { isApplied } from './drift-correction.ts';
 import { planStarts, triage } from './healing/heal.ts';
 import { imageRecheckMs, planImageSupply } from './image-supply.ts';
@@ -144,7 +144,9 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
 function planNodes(situation: Situation, fullSituation: Situation) {
   const { desired, record, infrastructure } = situation;
   const { triageResult, rolloutPlan, removals, staying, counted } = decideNodes(situation);
-  const startPlan = planStarts(triageResult, staying, situation);
+  // A node that is held for its data must run, for its services and for their move.
+  const held = removals.map(({ node }) => node).filter((node) => hasGuardedData(node, situation));
+  const startPlan = planStarts(triageResult, [...staying, ...held], situation);
   const machinePlan = planMachines(situation, { counted, surge: rolloutPlan?.surge ?? NO_SURGE });
   const missingData = planMissingData(situation);
   const memberPlan = planMembers(situation, removals, rolloutPlan, missingData.unsafe);

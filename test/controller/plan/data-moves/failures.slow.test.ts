@@ -279,7 +279,7 @@ describe('a source that fails after the final copy', () => {
       const shop = await aRollout();
       shop.start(machine);
       await shop.untilPhase('last-bring');
-      await shop.sim.acts.stopMachine(shop.sim.cluster, shop.source);
+      await shop.sim.acts.cutOff(shop.sim.cluster, shop.source);
       await shop.untilPhase('over');
       const hold = () => shop.status().holds.find(({ reason }) => reason === 'LocalDataHeld');
       await shop.until(hold);
