@@ -1,6 +1,6 @@
 import type { BackupsRecord } from '../../model/data/backups.ts';
 import { legacyFieldsOf, needsLegacyFields } from '../../model/data/legacy-volumes.ts';
-import { addressDigestOf, lastRequestOf } from '../../model/data/move.ts';
+import { addressDigestOf, lastRequestOf, movesDuringRollout } from '../../model/data/move.ts';
 import { pendingRequests } from '../../model/data/requests.ts';
 import { packCopies, type VolumeCopy } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
@@ -135,14 +135,14 @@ export function pruneIntents(
  */
 const confirmableDigestsOf = (
   { shared, keptDisks = [] }: InfrastructureView,
-  { rollout }: ClusterRecord,
+  record: ClusterRecord,
 ): ReadonlySet<string> | null =>
   shared.underWay
     ? null
     : new Set([
         ...(shared.held ?? []).map(({ digest }) => digest),
         ...keptDisks.map(deletionDigestOf),
-        ...(rollout?.moves ?? []).map(addressDigestOf),
+        ...movesDuringRollout(record).map(addressDigestOf),
       ]);
 
 export const ACCEPTED = 'the cluster spec was accepted';

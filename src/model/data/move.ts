@@ -116,6 +116,16 @@ export type MoveOrder =
 export const addressDigestOf = ({ from }: Pick<RolloutMove, 'from'>): string =>
   sha256(`address of ${from}`).slice(0, 12);
 
+/** The rollout's attempts, and then the last move if an operator has requested it. Empty without a rollout. */
+export function movesDuringRollout(record: {
+  readonly rollout: { readonly moves?: readonly RolloutMove[] } | null;
+  readonly backups?: { readonly move?: Move };
+}): readonly Pick<RolloutMove, 'volumes' | 'from' | 'to' | 'why'>[] {
+  const { rollout, backups: { move } = {} } = record;
+  const isManual = rollout && move && !move.rollout;
+  return [...(rollout?.moves ?? []), ...(isManual ? [{ ...move, volumes: move.sources }] : [])];
+}
+
 export const DOWNTIME_PHASES: readonly Move['phase'][] = ['stop', 'last-copy', 'last-bring', 'start'];
 
 /** Whether the move has stopped the service. Any other update of the service could start it. */
