@@ -9,7 +9,7 @@ import { copiesOfSources, isBind, isCurrent, isTemplate } from '../../../model/d
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { type DeclaredStack, type DesiredService, STACK_LABEL } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
-import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { matchesMountName } from '../drains/local-data.ts';
 import { servicesSharingVolumes } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -262,9 +262,7 @@ export function releaseSteps(
     if (!isAwaitingRestore(service)) return false;
     // `planMissingData` releases such a service.
     if (isDiskMissing(service, situation.copies) || lacksMovedData(service, situation)) return true;
-    // A return also swaps the volumes of indirect sharers.
-    const group = servicesSharingVolumes(service, situation.swarm);
-    if (group.some(({ name }) => entries[name]?.halfSwappedOn !== undefined)) return true;
+    if (interruptedRestoreOf(service, entries, situation.swarm)) return true;
     if (backupMethodOf(service) === null) return mayBeHalfReturned(service, situation);
     const entry = entries[service.name];
     if (situation.desired.spec.spec.backups?.restoreBeforeStart === false) return false;
@@ -276,6 +274,22 @@ export function releaseSteps(
       (service) => isAwaitingRestore(service) && ![service, ...sharersOf(service, situation.swarm)].some(mustWait),
     )
     .map((service) => releaseStep(service, situation));
+}
+
+/**
+ * The restore that may have left mixed data in the service's volumes: its own, else that of a service that shares them. A
+ * return also swaps the volumes of indirect sharers.
+ */
+export function interruptedRestoreOf(
+  service: ServiceView,
+  entries: Readonly<Record<string, ServiceBackupRecord>>,
+  swarm: SwarmView,
+): { readonly service: string; readonly node: string } | null {
+  for (const { name } of servicesSharingVolumes(service, swarm)) {
+    const node = entries[name]?.halfSwappedOn;
+    if (node !== undefined) return { service: name, node };
+  }
+  return null;
 }
 
 /** Whether a failed return may have left mixed data. A volume without backups has no entry for `halfSwappedOn`. */

@@ -51,6 +51,11 @@ export function servicesToStop(
   const others = isReturn
     ? situation.copies.filter(({ source, disk }) => disk?.node === target && !replaced.includes(source))
     : [];
+  // An interrupted restore has left its sharers waiting, although their other volumes are intact.
+  const isRepeated = !isReturn && record.backups?.services[service.name]?.halfSwappedOn === target;
+  const present = isRepeated
+    ? situation.copies.filter(({ disk, mark }) => disk?.node === target && mark === undefined)
+    : others.filter(isCurrent);
   const filledSources = isReturn ? replaced : filledSourcesOf(service, swarm.services);
   const remoteSources = remoteSourcesOf(service, replaced);
   const affectedNodes = [target, ...locationsOf(service, swarm)];
@@ -100,8 +105,7 @@ export function servicesToStop(
     // Only a service with backups of its own can wait for a source that this restore leaves as it is.
     const providedSources = isRestoredService || backupMethodOf(candidate) === null ? replaced : filledSources;
     const otherSources = ownSourcesOf(candidate).filter(
-      (source) =>
-        !providedSources.includes(source) && !others.some((copy) => copy.source === source && isCurrent(copy)),
+      (source) => !providedSources.includes(source) && !present.some((copy) => copy.source === source),
     );
     const leavesData = otherSources.length > 0 && location !== null && !locations.includes(target);
     if (leavesData && !isAwaiting && reachableNode(location, situation)) {

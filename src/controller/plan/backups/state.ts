@@ -30,7 +30,7 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { workErrorOf } from '../data-work.ts';
 import { isMoveInProgress } from '../moves/moves.ts';
 import type { LiveSituation } from '../situation.ts';
-import { type BackupAvailability, backupAvailabilityOf, isListingDoubtful } from './awaiting.ts';
+import { type BackupAvailability, backupAvailabilityOf, interruptedRestoreOf, isListingDoubtful } from './awaiting.ts';
 import { dataNodeOf, restoreTarget, runningNode, sharersOf } from './data-nodes.ts';
 import { backupMethodOf, lacksMethod, reasonCannotStop } from './method.ts';
 import { describePhase } from './outcome.ts';
@@ -138,7 +138,7 @@ function summarizeState(
   service: ServiceView,
   entry: ServiceBackupRecord,
   availability: BackupAvailability | null,
-  { operation, work, move }: BackupsRecord,
+  { operation, work, move, services }: BackupsRecord,
   declared: BackupsSpec,
   situation: LiveSituation,
 ): StateSummary {
@@ -155,7 +155,7 @@ function summarizeState(
   if (availability)
     return {
       state: 'AwaitingRestore',
-      ...storedDiagnosis(diagnoseWait(service, entry, availability, situation)),
+      ...storedDiagnosis(diagnoseWait(service, entry, services, availability, situation)),
     };
   const obstacle = backupMethodOf(service)?.mode === 'stop' ? reasonCannotStop(service, situation.swarm) : null;
   if (obstacle !== null)
@@ -214,6 +214,7 @@ function describeFirstBackup({ data, record }: LiveSituation): string {
 function diagnoseWait(
   view: ServiceView,
   entry: ServiceBackupRecord,
+  entries: BackupsRecord['services'],
   availability: BackupAvailability,
   { record, copies, swarm }: LiveSituation,
 ): Diagnosis {
@@ -227,13 +228,13 @@ function diagnoseWait(
   const wayBack =
     files && !isBackupLater(backupAt, files) && returnStep('to use the later copy,', cluster, service, files);
   // A service that awaits a restore has no usable data to replace.
+  const interrupted = interruptedRestoreOf(view, entries, swarm);
+  const command = SKEP.restore(cluster, interrupted?.service ?? service);
   const restore = (before = 'run ') =>
-    wayBack
-      ? losingData(commandStep('or restore the older backup: ', SKEP.restore(cluster, service)))
-      : losslessStep(before, SKEP.restore(cluster, service));
-  if (entry.halfSwappedOn !== undefined)
+    wayBack ? losingData(commandStep('or restore the older backup: ', command)) : losslessStep(before, command);
+  if (interrupted)
     return diagnosed(
-      `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new`,
+      `a restore${interrupted.service === service ? '' : ` of ${interrupted.service}`} was interrupted on ${interrupted.node}, and the data there may be a mix of old and new`,
       wayBack,
       restore(),
     );
