@@ -86,14 +86,17 @@ export function withVerification(copy: VolumeCopy, situation: LiveSituation): Vo
   };
 }
 
-/** The moved volumes that the record does not have as verified yet, the latest move first. */
+/**
+ * The moved volumes that the record does not have as verified yet, the latest move first. Among the volumes of one move,
+ * a replaced one comes first: a return swaps it too, and the later backups of its services are not of the moved data.
+ */
 export const verificationsIn = (situation: LiveSituation): readonly Verification[] =>
   currentCopies(situation)
     .flatMap((copy) => {
       const [latest] = movesFrom(copy, situation).unverified;
       return (latest && verificationOf(copy, latest, situation)) ?? [];
     })
-    .sort((a, b) => b.files.until - a.files.until);
+    .sort((a, b) => b.files.until - a.files.until || Number(b.files.isDiverged) - Number(a.files.isDiverged));
 
 /** The time until the next period of a verification ends, in ms, or null. That causes no event. */
 export function msUntilVerification(situation: LiveSituation): number | null {

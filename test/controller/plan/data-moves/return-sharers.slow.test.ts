@@ -130,7 +130,7 @@ describe('the loss of a node after a move', () => {
     const shop = await afterSwitch({ db, web });
     await shop.destroy();
     await shop.type(SKEP.restore('demo', 'shop_db'));
-    await runAdvice(shop.status().holds[0]?.nextSteps ?? [], SKEP.restoreLostNode('demo', shop.to), shop.type);
+    await shop.type(SKEP.restoreLostNode('demo', shop.to));
     expect(shop.running()).toHaveLength(2);
     expect(shop.text().match(/restore of shop_db succeeded/g)).toHaveLength(1);
   });
