@@ -206,7 +206,7 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
     const noUndo =
       !hasUndo &&
       result.replaced?.length &&
-      `--undo cannot reverse this return, because it includes volumes of other services. The replaced data is in ${result.replaced.join(', ')}.`;
+      `--undo cannot reverse this return, because other services use its volumes. The replaced data is in ${result.replaced.join(', ')}.`;
     const caveat = [operation.caveat, result.caveat, noUndo || describeLostUndo(entry, operation)]
       .filter(Boolean)
       .join(' ');
@@ -243,11 +243,15 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
 
 /**
  * Whether an undo would swap only volumes that a restore of its service replaces. It swaps all volumes of a return back,
- * but neither stops the users of the others nor knows that those had data.
+ * but neither stops the users of the others nor knows that those had data. Nor does it know that a service was waiting for
+ * a volume beside one that ran on the node.
  */
-function mayBeUndone({ service: name, swap, sources }: RestoreOperation, swarm: SwarmView): boolean {
+function mayBeUndone({ service: name, node, swap, sources, stopped }: RestoreOperation, swarm: SwarmView): boolean {
   const service = serviceNamed(name, swarm);
-  return !service || !isReturn(swap) || without(sources, replacedSourcesOf(service, swarm.services)).length === 0;
+  if (!service || !isReturn(swap)) return true;
+  const pins = Object.values(stopped).map(({ home }) => home);
+  const wasPartlyRestored = pins.includes(node) && pins.includes(AWAITING_RESTORE);
+  return !wasPartlyRestored && without(sources, replacedSourcesOf(service, swarm.services)).length === 0;
 }
 
 /** The failure of a return's swap that skep cannot observe at the downtime limit, unless it works on the current data. */

@@ -1,0 +1,82 @@
+import { describe, expect, it } from 'vitest';
+import { ok } from '../../../../src/base/result.ts';
+import { SKEP } from '../../../../src/model/commands.ts';
+import type { MachineId } from '../../../../src/model/ids.ts';
+import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
+import { app, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
+import { aShop, FILES } from './shop.ts';
+
+/** A restore names one service, and leaves others that share its volumes waiting. */
+
+const db = postgres('rows', labelled(HOME));
+const web = {
+  ...app('uploads', labelled(FILES)),
+  volumes: [mount('uploads'), mount('rows', '/rows', { read_only: true })],
+};
+
+async function aWorker(services: object) {
+  const shop = await aShop(services, 1);
+  const { sim } = shop;
+  const backups = () => sim.worlds.read(sim.cluster)?.record?.backups;
+  const cli = await createCliBeside(sim, { answer: 'yes' });
+  const run = (line: string) => cli.run(...line.split(' ').slice(1));
+  const type = async (line: string) => expect(await run(line), said(cli)).toBe(0);
+  async function wait(ms: number) {
+    const end = sim.clock.now() + ms;
+    await shop.until(() => sim.clock.now() >= end);
+  }
+  return {
+    ...{ ...shop, run, type, wait },
+    running: () => shop.status().services?.flatMap(({ name, running }) => (running > 0 ? name : [])),
+    /** Returns the source. */
+    async loseDestination() {
+      shop.commit('second');
+      await shop.untilPhase('over');
+      const { from = '', to = '' } = backups()?.move ?? {};
+      await sim.acts.removeMachine(sim.cluster, to as MachineId);
+      await wait(60_000);
+      return from;
+    },
+    async failSwapOf(line: string) {
+      const data = sim.provider.data ?? expect.fail('there is no data work');
+      const { observe } = data;
+      data.observe = async (...args) => {
+        const { work } = backups() ?? {};
+        return work?.act.kind === 'swap' ? ok({ id: work.id, result: { problem: 'I/O error' } }) : observe(...args);
+      };
+      await type(`${line} --no-wait`);
+      await shop.until(() => shop.status().backupRequests?.some(({ state }) => state === 'Failed'));
+      Object.assign(data, { observe });
+    },
+  };
+}
+
+describe('an interrupted restore', () => {
+  it('is the only one that a sharer waits for, because its own volume is intact', async () => {
+    const shop = await aWorker({ db, web });
+    await shop.failSwapOf(SKEP.restore('demo', 'shop_db'));
+    const { nextSteps } = shop.status().backups?.find(({ service }) => service === 'shop_web') ?? {};
+    expect.soft(nextSteps).toMatchObject([{ command: SKEP.restore('demo', 'shop_db') }]);
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    expect(shop.running()).toHaveLength(2);
+  });
+});
+
+describe('a restore of only some volumes of a move', () => {
+  it('is not advised as the later copy of the others', async () => {
+    const shop = await aWorker({ db, web });
+    const source = await shop.loseDestination();
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    await shop.wait(60_000);
+    expect(shop.status().holds[0]?.nextSteps?.[0]?.command).toContain(`--undo --to ${source}`);
+  });
+
+  it('is not brought back by the undo of a return, which would empty the others', async () => {
+    const worker = app('uploads', labelled(FILES));
+    const shop = await aWorker({ worker, web: { ...worker, volumes: [mount('uploads'), mount('assets', '/assets')] } });
+    const source = await shop.loseDestination();
+    await shop.type(SKEP.restore('demo', 'shop_worker'));
+    await shop.type(SKEP.returnToSource('demo', 'shop_web', source));
+    expect(await shop.run(SKEP.undoRestore('demo', 'shop_web'))).toBe(2);
+  });
+});
