@@ -9,15 +9,21 @@ import { pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
 import { keptSnapshotOf } from '../../model/problems/recovery-steps.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import { ALL_CHANGES } from '../plan/lifecycle/effective-spec.ts';
+import { withObservedDowntime } from '../plan/moves/moves.ts';
 import type { StatusInput } from './status-input.ts';
 
 /** How long the status shows a finished move. */
 const FINISHED_MOVE_VISIBLE_MS = 24 * 3_600_000;
 
 /** The status of the current or latest move. */
-export function moveOf({ record, observed }: StatusInput): Pick<ClusterStatus, 'move'> {
-  const move = record?.backups?.move;
-  if (!record?.backups || !move) return {};
+export function moveOf({ record, observed, plan }: StatusInput): Pick<ClusterStatus, 'move'> {
+  if (!record?.backups?.move) return {};
+  const recorded = record.backups.move;
+  const swarm = observed.swarm.ok && observed.swarm.value;
+  // Planning stops during a pause, so the record does not get the end of the downtime.
+  const isPaused = recorded.phase !== 'over' && plan.holds.some(({ what }) => what === ALL_CHANGES);
+  const move = swarm && isPaused ? withObservedDowntime(recorded, swarm, observed.now) : recorded;
   const isDelivering = move.finalVersion !== undefined && isStoppedByMove(move);
   const keptSnapshot = isDelivering ? move.copied?.id : keptSnapshotOf(record.backups);
   // The prompt of a restore names the snapshot.

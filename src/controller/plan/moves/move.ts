@@ -23,6 +23,8 @@ export interface MoveObservation {
   readonly tasks: readonly { readonly service: string; readonly isRunning: boolean }[];
   /** Those of the services that exit on purpose, so that the downtime ends without a running task of theirs. */
   readonly transient?: readonly string[];
+  /** When the last of the lasting services started a task, by its node's clock. Omitted if unknown. */
+  readonly startedAt?: number;
   /** The result of this phase's work. Null: the work is running, or the phase has none. */
   readonly result: DataResult | null;
   /** Why the service cannot move to the destination now. Null: it can. */
@@ -36,6 +38,12 @@ export interface MoveObservation {
   /** The service was removed, and the record has the destination's copy as the only current one. */
   readonly isDelivered?: boolean;
 }
+
+/** The part that the swarm alone provides. */
+export type ServicesObservation = Pick<
+  MoveObservation,
+  'now' | 'service' | 'others' | 'tasks' | 'transient' | 'startedAt'
+>;
 
 export interface MovePlan {
   /** The same object if the phase continues. */
@@ -64,6 +72,8 @@ const MAX_RETRY_INTERVAL_MS = 60_000;
 const START_TIMEOUT_MS = 120_000;
 /** A rollout's move ends sooner, so that the first alert about its service already has the way back. */
 const ROLLOUT_START_TIMEOUT_MS = 60_000;
+/** The controller's clock ends the downtime, unless a node reports a start that is earlier by more than this. */
+const MAX_CLOCK_ERROR_MS = 30_000;
 
 /**
  * The next state of a move, with the updates for its service and for the others that share its volumes. During the
@@ -144,13 +154,22 @@ function withReplicas(move: Move, { service, others }: MoveObservation): Move {
 }
 
 /** The move with its downtime, once that has ended. Otherwise the same object. */
-export const withDowntime = (move: Move, observation: MoveObservation): Move =>
-  move.awayMs === undefined && isRunningAgain(move, observation)
-    ? { ...move, awayMs: observation.now - (move.stoppedAt ?? observation.now) }
-    : move;
+export function withDowntime(move: Move, observation: ServicesObservation): Move {
+  if (move.awayMs !== undefined || !isRunningAgain(move, observation)) return move;
+  const { now, startedAt = now } = observation;
+  const { stoppedAt = now } = move;
+  // The services may have started during a pause, or while no controller ran.
+  const wasUnseen = now - startedAt > MAX_CLOCK_ERROR_MS;
+  // Only a cancellation can leave the old tasks running.
+  const endedAt = wasUnseen && (startedAt > stoppedAt || move.why !== undefined) ? startedAt : now;
+  return { ...move, awayMs: Math.max(0, endedAt - stoppedAt) };
+}
 
 /** Whether every service that the move stopped runs all its replicas again, which ends the downtime. */
-function isRunningAgain({ stoppedAt, phase, service, replicas, others }: Move, observation: MoveObservation): boolean {
+function isRunningAgain(
+  { stoppedAt, phase, service, replicas, others }: Move,
+  observation: ServicesObservation,
+): boolean {
   if (stoppedAt === undefined || !['aside', 'tidy', 'over'].includes(phase)) return false;
   const expectedServices = Object.entries({ [service]: replicas, ...others }).filter(
     ([name, count]) =>

@@ -17,7 +17,7 @@ import type { LiveSituation } from '../situation.ts';
 import { isFinishingWithoutSource, isSourceUnknown, reasonDestinationLost } from './failed-source.ts';
 import { checkImages } from './image-check.ts';
 import { jobsInMove, mayMove, reasonNotAcceptingTasks, volatileReasonAmong } from './may-move.ts';
-import { cancelMove, type MoveObservation, planMove, withDowntime } from './move.ts';
+import { cancelMove, type MoveObservation, planMove, type ServicesObservation, withDowntime } from './move.ts';
 import { machineOf, operationForPhase, standbysFor, workForPhase } from './phase-work.ts';
 import { reasonToStopWaiting, withObservation, withoutPatience } from './unattended.ts';
 
@@ -74,7 +74,7 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
     return { steps, nextRecord: { move }, requeueAfterMs: REQUEUE_MS };
   }
   // The downtime can outlast the move.
-  const ended = !work && move?.finalVersion !== undefined && withDowntime(move, observeMove(move, situation, null));
+  const ended = !work && move?.finalVersion !== undefined && withObservedDowntime(move, situation.swarm, now);
   if (ended && ended !== move) return { steps: [], nextRecord: { move: ended }, requeueAfterMs: REQUEUE_MS };
   const request = work
     ? undefined
@@ -259,6 +259,10 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
   const isCleanup = move.phase === 'aside' || move.phase === 'tidy';
   const timeout = isCleanup && reasonToStopWaiting(move, order?.kind === 'abort', situation);
   const result = (work && workResultOf(work, situation)) ?? (timeout ? { problem: timeout } : null);
+  const { helper } = situation.data ?? {};
+  // A pause may have outlasted the time in which the container had to start. Other phases repeat after any failure.
+  if (isCleanup && result?.isCut && helper?.ok && helper.value?.id !== work?.id && move.failures === 0)
+    return recordPhase({ ...move, since: situation.now, failures: 1 }, situation);
   const problem = work && workErrorOf(work, situation);
   const images = checkImages(move, situation);
   if (images.failure?.isCertain) return recordPhase(cancelMove(move, situation.now, images.failure.why), situation);
@@ -308,11 +312,15 @@ function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
   return { steps: [], nextRecord: { move, ...(workToRecord && { work: workToRecord }) }, requeueAfterMs: REQUEUE_MS };
 }
 
-/** Collects what `planMove` needs from the swarm: the moving services, their tasks, and any reason not to continue. */
-function observeMove(move: Move, situation: LiveSituation, result: MoveObservation['result']): MoveObservation {
-  const { swarm, now } = situation;
-  const names = servicesInMove(move);
-  const movingServices = swarm.services.filter(({ name }) => names.includes(name));
+/** The move with its downtime, if the swarm shows that it has ended. Otherwise the same object. */
+export const withObservedDowntime = (move: Move, swarm: SwarmView, now: number): Move =>
+  withDowntime(move, observeServices(move, swarm, now));
+
+const movingServicesOf = (move: Move, { services }: SwarmView): readonly ServiceView[] =>
+  services.filter(({ name }) => servicesInMove(move).includes(name));
+
+function observeServices(move: Move, swarm: SwarmView, now: number): ServicesObservation {
+  const movingServices = movingServicesOf(move, swarm);
   const entries = movingServices.map((view) => {
     const { name, version, replicas } = view;
     return [name, { version, home: pinnedNodeFromConstraints(view), replicas: replicas ?? 0 }] as const;
@@ -329,11 +337,22 @@ function observeMove(move: Move, situation: LiveSituation, result: MoveObservati
         .map(({ desired, state }) => ({ service: name, isRunning: desired === 'running' && state === 'running' })),
     ),
     transient: movingServices.flatMap((view) => (view.replicas === 0 || lasting.includes(view) ? [] : view.name)),
+    startedAt: Math.max(0, ...lasting.map(({ deployment }) => deployment?.startedAt ?? now)),
+  };
+}
+
+/** Collects what `planMove` needs from the swarm: the moving services, their tasks, and any reason not to continue. */
+function observeMove(move: Move, situation: LiveSituation, result: MoveObservation['result']): MoveObservation {
+  const { swarm, now } = situation;
+  const movingServices = movingServicesOf(move, swarm);
+  const observed = observeServices(move, swarm, now);
+  return {
+    ...observed,
     result,
     isWithoutSource: isFinishingWithoutSource(move, situation),
     isSourceUnknown: isSourceUnknown(move, situation),
     isDeploying: isDeploying(move, situation),
-    isDelivered: service === null && isDelivered(move, situation),
+    isDelivered: observed.service === null && isDelivered(move, situation),
     obstacle:
       reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ??
       newVolumeUser(move, swarm) ??

@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest';
+import { app, labelled } from '../data/data-cluster.ts';
+import { aShop, FILES } from '../data-moves/shop.ts';
+
+const MINUTE = 60_000;
+
+it.each([
+  ['stop', 'NotMoved'],
+  ['last-copy', 'NotMoved'],
+  ['aside', 'Moved'],
+] as const)('a long pause from the phase %s on adds no downtime, and fails no cleanup', async (phase, state) => {
+  const shop = await aShop({ db: app('rows', labelled(FILES)) }, 2);
+  const { worlds, cluster, clock } = shop.sim;
+  const to = shop.first.find((id) => id.includes('web') && id !== shop.status().backups?.[0]?.node) ?? '';
+  shop.ask('move', { service: 'shop_db', to, limitMs: 5 * MINUTE });
+  await shop.untilPhase(phase);
+  const resumeAt = clock.now() + 12 * MINUTE;
+  shop.ask('pause', { until: resumeAt });
+  await shop.until(() => clock.now() > resumeAt - MINUTE);
+  expect.soft(shop.status()).toMatchObject({ phase: 'Paused', move: { state } });
+  await shop.untilPhase('over');
+  expect.soft(shop.status().move?.awaySeconds).toBeLessThan(60);
+  expect(worlds.read(cluster)?.record?.backups?.move?.trouble).toBeUndefined();
+});
