@@ -16,6 +16,7 @@ import {
 } from '../../../model/swarm/quorum.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { drainSafetyHold } from '../drains/drain.ts';
+import { stoppedServiceIn } from '../drains/stopped-service.ts';
 import type { LeavingNode, Retiring } from '../leaving-nodes.ts';
 import { holdLabelOf, isJoining, isLeaving, isManagedMember, memberRemovalReason, type Node } from '../nodes.ts';
 import {
@@ -30,7 +31,6 @@ import {
 import { awaitsSuccessor, planHandoverWait, stayingManagers } from '../succession.ts';
 import { handoverWait } from './handover.ts';
 import { raftLogWait } from './raft-log.ts';
-import { stoppedServiceIn } from './stopped-service.ts';
 
 /** Polling interval for a manager that is leaving Raft. A demotion takes 0.04–1.2 s (measured). */
 const RAFT_RECHECK_MS = 150;

@@ -8,6 +8,7 @@ import type { ClusterRecord } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { hasGuardedData, localDataHold } from '../drains/local-data.ts';
+import { stoppedServiceIn } from '../drains/stopped-service.ts';
 import { planSurgeCleanup } from '../drains/surge.ts';
 import {
   type DriftCorrectionPlan,
@@ -32,7 +33,6 @@ import { EMPTY_PARTIAL_PLAN, isLive, merge, type PartialPlan, type Situation, SL
 import { planGoneMembers } from './gone-members.ts';
 import { planManagerChanges, roleOnlyManagerRemovals } from './managers.ts';
 import { planDrainCancellations, planShrinking } from './removal.ts';
-import { stoppedServiceIn } from './stopped-service.ts';
 
 /** Turns a machine with a reachable engine into an admitted node: images, join, labels, role, availability. */
 

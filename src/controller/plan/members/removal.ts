@@ -1,6 +1,4 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
-import { isStoppedByMove } from '../../../model/data/move.ts';
-import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Desired } from '../../../model/desired.ts';
 import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
@@ -15,6 +13,7 @@ import { type DrainPolicy, planDrain } from '../drains/drain.ts';
 import { localDataHold } from '../drains/local-data.ts';
 import { tasksOn } from '../drains/placement.ts';
 import { withLostServerAdvice } from '../drains/restored-data.ts';
+import { stoppedServiceIn } from '../drains/stopped-service.ts';
 import { servicesAwaitedOn } from '../drains/task-counts.ts';
 import { leavesBeforeReplacement } from '../healing/dead-instances.ts';
 import type { LeavingNode } from '../leaving-nodes.ts';
@@ -172,7 +171,7 @@ function planLeaving(
     return { what, recheckMs: DRAIN_RECHECK_MS };
   }
   const isUrgent = announced?.isUrgent ?? false;
-  const stopped = !isUrgent && member.state !== 'down' && serviceStoppedOn(member.hostname, situation);
+  const stopped = !isUrgent && member.state !== 'down' && stoppedServiceIn(situation, member.hostname);
   if (stopped)
     return { what: `${machine.id} is not drained while skep has stopped ${stopped}`, recheckMs: DRAIN_RECHECK_MS };
   const drain = planDrain(situation.record.cluster, {
@@ -280,11 +279,4 @@ function managerHold(machine: string, { spec }: Desired): Hold {
       ),
     ),
   };
-}
-
-/** A service that a move, backup or restore has stopped, and may start on this node. It has no task that would hold the drain. */
-function serviceStoppedOn(hostname: string, { record }: LiveSituation): string | undefined {
-  const { move, operation } = record.backups ?? {};
-  if (move && [move.from, move.to].includes(hostname) && isStoppedByMove(move)) return move.service;
-  return operation?.node === hostname ? servicesStoppedBy(operation)[0] : undefined;
 }

@@ -1,10 +1,9 @@
-import { isStoppedByMove } from '../../../model/data/move.ts';
-import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { Wait } from '../../../model/plan.ts';
 import type { Rollout } from '../../../model/record.ts';
 import type { Restart } from '../../../model/restart-record.ts';
+import { stoppedServiceIn } from '../drains/stopped-service.ts';
 import type { CheckedNode } from '../healing/circuit-breaker.ts';
 import { type LeavingNode, manualAvailabilityHold, type Retiring } from '../leaving-nodes.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
@@ -67,10 +66,9 @@ export function nextPoolOf(pools: readonly PoolSnapshot[]): NextPool | null {
  * the drain of its node, and could not start again there. A gate that has a hold keeps it, so that its alert continues.
  * @param isInPlace a reboot or an engine upgrade would also interrupt the copy before the stop
  */
-function withDataWork(gate: RolloutGate, { record }: Situation, isInPlace: boolean): RolloutGate {
-  const { move, operation } = record.backups ?? {};
-  const isMoving = move && (isInPlace ? move.phase !== 'over' : isStoppedByMove(move));
-  const service = isMoving ? move.service : servicesStoppedBy(operation)[0];
+function withDataWork(gate: RolloutGate, situation: Situation, isInPlace: boolean): RolloutGate {
+  const { move, operation } = situation.record.backups ?? {};
+  const service = isInPlace && move && move.phase !== 'over' ? move.service : stoppedServiceIn(situation);
   if (service === undefined || (!gate.open && gate.hold)) return gate;
   const what = `no node is drained during the ${operation?.kind ?? 'move'} of ${service}`;
   return { open: false, wait: { what, recheckMs: SLOW_RECHECK_MS } };
