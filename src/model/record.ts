@@ -198,8 +198,12 @@ export const intentSchema = z.object({
   subject: optional(z.string()),
   /** With `rollback`: the hash of the release. If omitted, the last healthy one. */
   release: optional(z.string()),
-  /** With `rollback`: see the same fields of `Rollback`. */
+  /** With `rollback`: see the same field of `Rollback`. */
   services: optional(z.array(z.string()).readonly()),
+  /**
+   * With `rollback`: see the same field of `Rollback`. With `move`: the services that the prompt showed as running without
+   * their data. A move of any other such service is refused. skep 0.12 omits it, and so confirms none.
+   */
   agreed: optional(z.array(z.string()).readonly()),
   /** With `rollback`: end the rollback instead. */
   cancel: flag,
