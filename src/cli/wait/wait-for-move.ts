@@ -14,6 +14,9 @@ import { followStatus } from './follow-status.ts';
 /** Long enough for a reboot of the controller's server, after which the move continues. */
 const GRACE_MS = 120_000;
 
+/** The controller drops a request that has not started within a day. The extra minute allows for a start at the last moment. */
+const QUEUE_LIMIT_MS = 86_400_000 + 60_000;
+
 type Move = NonNullable<ClusterStatus['move']>;
 
 interface AwaitedMove {
@@ -58,26 +61,32 @@ export async function waitForMove(awaited: AwaitedMove, context: CliContext): Pr
     last = move;
     return undefined;
   }
+  function reportEnd(cause: string): number {
+    printStderr(
+      context,
+      printable(`${name}: the request for ${service} has ended: ${cause}. See ${SKEP.status(name)}`),
+    );
+    return EXIT.failure;
+  }
   const onNoController = () => warn('No controller is running.');
   const following = { cluster: name, statusDir, graceMs: GRACE_MS, onNoController };
   for (;;) {
-    const outcome = await followStatus(following, context, check);
+    const outcome = await followStatus<Move | 'expired'>(
+      following,
+      context,
+      (file) => check(file) ?? (!last && context.clock.now() - requestedAt > QUEUE_LIMIT_MS ? 'expired' : undefined),
+    );
     if (outcome.end === 'noController') {
       await warn(`No controller has run for ${describeDuration(GRACE_MS)}.`);
       printStderr(context, `The next controller continues with this request. To follow it, run: ${SKEP.status(name)}`);
     }
     if (outcome.end !== 'done') return EXIT.failure;
+    if (outcome.value === 'expired') return reportEnd('it did not start within a day');
     if (isResult(outcome.value)) return reportResult(outcome.value, awaited, context);
     lastOther = outcome.value;
     const recorded = await readMove();
-    if (recorded && !isAwaited(recorded, recorded.asked) && lastRequestOf(recorded) >= requestedAt) {
-      const cause = last ? 'a later move has replaced its result' : 'a cancellation has dropped it';
-      printStderr(
-        context,
-        printable(`${name}: the request for ${service} has ended: ${cause}. See ${SKEP.status(name)}`),
-      );
-      return EXIT.failure;
-    }
+    if (recorded && !isAwaited(recorded, recorded.asked) && lastRequestOf(recorded) >= requestedAt)
+      return reportEnd(last ? 'a later move has replaced its result' : 'a cancellation has dropped it');
   }
 }
 

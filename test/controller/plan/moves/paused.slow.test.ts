@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
 import { app, labelled } from '../data/data-cluster.ts';
 import { aShop, FILES } from '../data-moves/shop.ts';
 
@@ -21,4 +22,21 @@ it.each([
   await shop.untilPhase('over');
   expect.soft(shop.status().move?.awaySeconds).toBeLessThan(60);
   expect(worlds.read(cluster)?.record?.backups?.move?.trouble).toBeUndefined();
+});
+
+it('a move that stays queued for a day fails its command', async () => {
+  const shop = await aShop({ db: app('rows', labelled(FILES)) }, 2);
+  const { worlds, cluster, clock, hooks } = shop.sim;
+  const to = shop.first.find((id) => id.includes('web') && id !== shop.status().backups?.[0]?.node) ?? '';
+  const queued = () => worlds.read(cluster)?.record?.intents.filter(({ kind }) => kind === 'move') ?? [];
+  shop.ask('pause');
+  await shop.until(() => shop.status().phase === 'Paused');
+  const cli = await createCliBeside(shop.sim, { answer: 'yes' });
+  const readInbox = hooks.beforePass;
+  hooks.beforePass = async () => {
+    await readInbox?.();
+    if (queued().length > 0) await clock.step(25 * 60 * MINUTE);
+  };
+  expect(await cli.run('move', 'demo', 'shop_db', to), said(cli)).toBe(1);
+  expect([said(cli), queued()]).toEqual([expect.stringContaining('did not start within a day'), []]);
 });
