@@ -1,3 +1,4 @@
+import { createHook } from 'node:async_hooks';
 import type { ChildProcess } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
 import { stat } from 'node:fs/promises';
@@ -15,7 +16,7 @@ export const createFakeClock = (startMs = 1_700_000_000_000): FakeClock => creat
  */
 async function settle(): Promise<void> {
   await nextTurn();
-  while (turnsOwed > 0 || isActive(FILE_REQUEST) || isActive(PROGRAM)) {
+  while (turnsOwed > 0 || unlistedRequests.size > 0 || isActive(FILE_REQUEST) || isActive(PROGRAM)) {
     if (turnsOwed === 0 && isActive(PROGRAM)) await sleep(PROGRAM_POLL_MS);
     turnsOwed = Math.max(0, turnsOwed - 1);
     await stat('/');
@@ -30,6 +31,20 @@ subscribe('child_process', (made) =>
     turnsOwed = 10;
   }),
 );
+
+/** Node.js 26 reads or writes a whole file in one request, which it does not list as an active resource. */
+const unlistedRequests = new Set<number>();
+// Node.js 20 lacks `trackPromises`, so the hook would slow every promise down.
+if (Number.parseInt(process.versions.node, 10) >= 26) {
+  const forget = (id: number): void => void unlistedRequests.delete(id);
+  const options = {
+    init: (id: number, type: string): void => void (type === 'FSREQCALLBACK' && unlistedRequests.add(id)),
+    after: forget,
+    destroy: forget,
+    trackPromises: false,
+  };
+  createHook(options).enable();
+}
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

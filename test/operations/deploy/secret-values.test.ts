@@ -1,5 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of env files
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { promptUser } from '../../../src/main/prompt-user.ts';
@@ -28,5 +29,5 @@ it('the prompt for a secret does not echo it', async () => {
   const output = new PassThrough();
   const answer = promptUser('Value: ', new AbortController().signal, input, output, true);
   input.write('swordfish\r');
-  expect([await answer, String(output.read())]).toEqual(['swordfish', 'Value: \n']);
+  expect([await answer, await text(output.end())]).toEqual(['swordfish', 'Value: \n']);
 });
