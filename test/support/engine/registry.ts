@@ -24,9 +24,10 @@ export function startRegistry(address: string): Registry {
   const [passwords, login] = [join(folder, 'htpasswd'), join(folder, 'login')];
   mkdirSync(login);
   const setPassword = (password: string): void => {
-    const script =
-      'import crypt, sys; print("skep:" + crypt.crypt(sys.argv[1], crypt.mksalt(crypt.METHOD_BLOWFISH, rounds=16)))';
-    writeFileSync(passwords, execFileSync('python3', ['-W', 'ignore', '-c', script, password]));
+    // The registry accepts only bcrypt. Perl is part of every Debian installation, and the salt protects nothing here.
+    const setting = `$2b$04$${'.'.repeat(22)}`;
+    const hash = execFileSync('perl', ['-e', 'print crypt($ARGV[0], $ARGV[1])', password, setting]);
+    writeFileSync(passwords, `skep:${hash}\n`);
   };
   const logIn = (password: string): void => {
     const auth = Buffer.from(`skep:${password}`).toString('base64');
