@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm ci
       - run: npm run check
@@ -28,7 +28,7 @@ jobs:
     timeout-minutes: 20
     # Real engines need Debian's packages, root and nesting. They keep their data in /tmp, which must not be an overlay file system.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --cgroupns host --init
       volumes:
         - /tmp

@@ -39,7 +39,7 @@ jobs:
         suite: ${{ fromJSON(needs.list.outputs.suites) }}
     # The suites need Debian's packages, root and nested engines. The engines keep their data in /tmp, which must not be an overlay file system.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --cgroupns host --init
       volumes:
         - /tmp

@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 240
     # Real engines need Debian's packages, root and nesting. They keep their data in /tmp, which must not be an overlay file system.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --cgroupns host --init
       volumes:
         - /tmp

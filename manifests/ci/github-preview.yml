@@ -31,7 +31,7 @@ jobs:
           lfs: true
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - name: Build skep
         env:
