@@ -92,6 +92,19 @@ export const addMove: AddCommand = ({ register, context, action }) => {
             () => undefined,
           );
         const common = { name, service, to: node, statusDir: paths.status, readMove };
+        /** Cancels a running or queued move. A request that arrives after the switch is a move back, and is followed too. */
+        async function cancel(steps: readonly string[], awaited: typeof common & { since: number }): Promise<number> {
+          await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
+          const requestedAt = context.clock.now();
+          await queueIntent(name, { ...intent, service: awaited.service }, paths, context);
+          const code = await waitForMove({ ...awaited, requestedAt, isCancelled: true }, context);
+          if (code === EXIT.success || context.signal.aborted) return code;
+          const latest = await readMove();
+          const hasSwitched = latest?.why === undefined && (latest?.phase === 'aside' || latest?.phase === 'over');
+          if (latest?.to !== node && !(hasSwitched && lastRequestOf(latest) < requestedAt)) return code;
+          printStderr(context, `${service} moves back to ${node}.`);
+          return waitForMove({ ...awaited, since: requestedAt }, context);
+        }
         const requests = queued.filter((one) => one.service === service);
         // A request may be queued behind the cleanup of a canceled move.
         const isSuperseded = move?.why !== undefined && requests.length > 0;
@@ -107,16 +120,7 @@ export const addMove: AddCommand = ({ register, context, action }) => {
           if (move.from === node && move.phase !== 'aside') {
             if (why !== undefined) return waitForMove({ ...awaited, isCancelled: true }, context);
             const steps = [describeCancellation(service, move, view), ...queued.map(describeDrop)];
-            await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
-            const requestedAt = context.clock.now();
-            await queueIntent(name, { ...intent, service: move.service }, paths, context);
-            const code = await waitForMove({ ...awaited, requestedAt, isCancelled: true }, context);
-            if (code === EXIT.success || context.signal.aborted) return code;
-            const latest = await readMove();
-            const hasSwitched = latest?.why === undefined && (latest?.phase === 'aside' || latest?.phase === 'over');
-            if (latest?.to !== node && !(hasSwitched && lastRequestOf(latest) < requestedAt)) return code;
-            printStderr(context, `${service} moves back to ${node}.`);
-            return waitForMove({ ...awaited, since: requestedAt }, context);
+            return cancel(steps, awaited);
           }
         }
         if (!record.spec.spec.backups)
@@ -134,14 +138,14 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         const request = requests.at(-1);
         if (live && request) {
           const isCancelled = hostnameOfService(live, current) === node;
-          if (request.to === node) printStderr(context, `${service} already has a queued request for ${node}.`);
-          else if (isCancelled) {
-            const steps = queued.slice(queued.findIndex((one) => one.service === service)).map(describeDrop);
-            await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
-            await queueIntent(name, intent, paths, context);
-          }
           const awaited = { ...common, since: request.at };
-          if (request.to === node || isCancelled) return waitForMove({ ...awaited, isCancelled }, context);
+          if (request.to === node) {
+            printStderr(context, `${service} already has a queued request for ${node}.`);
+            return waitForMove({ ...awaited, isCancelled }, context);
+          }
+          const dropped = queued.slice(queued.findIndex((one) => one.service === service)).map(describeDrop);
+          const ifLate = `if ${service} has been switched to ${request.to} by then, move it back`;
+          if (isCancelled) return cancel([...dropped, ifLate], awaited);
         }
         const movable = mayMove(service, node, withReportedDirectories(current, record.backups));
         if (!movable.ok) throw badInput(movable.problem);

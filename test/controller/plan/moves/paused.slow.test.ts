@@ -40,3 +40,25 @@ it('a move that stays queued for a day fails its command', async () => {
   expect(await cli.run('move', 'demo', 'shop_db', to), said(cli)).toBe(1);
   expect([said(cli), queued()]).toEqual([expect.stringContaining('did not start within a day'), []]);
 });
+
+it('a late cancellation of a queued move follows the move back', async () => {
+  const shop = await aShop({ db: app('rows', labelled(FILES)) }, 2);
+  const { clock, hooks } = shop.sim;
+  const from = shop.status().backups?.[0]?.node ?? '';
+  const to = shop.first.find((id) => id.includes('web') && id !== from) ?? '';
+  const resumeAt = clock.now() + 60 * MINUTE;
+  shop.ask('pause', { until: resumeAt });
+  shop.ask('move', { service: 'shop_db', to, limitMs: 5 * MINUTE });
+  await shop.until(() => shop.status().phase === 'Paused');
+  const prompt = { close: (_: string) => {} };
+  const answer = new Promise<string>((close) => Object.assign(prompt, { close }));
+  const cli = await createCliBeside(shop.sim, { answer: answer as never });
+  const readInbox = hooks.beforePass;
+  hooks.beforePass = async () => {
+    await readInbox?.();
+    if (said(cli).includes('drop the queued move') && clock.now() < resumeAt) await clock.step(resumeAt - clock.now());
+    if (shop.status().move?.state === 'Moved') prompt.close('yes');
+  };
+  expect(await cli.run('move', 'demo', 'shop_db', from), said(cli)).toBe(0);
+  expect(said(cli)).toContain(`moved from ${to} to ${from}`);
+});
