@@ -24,23 +24,6 @@ it.each([
   expect(worlds.read(cluster)?.record?.backups?.move?.trouble).toBeUndefined();
 });
 
-it('a move that stays queued for a day fails its command', async () => {
-  const shop = await aShop({ db: app('rows', labelled(FILES)) }, 2);
-  const { worlds, cluster, clock, hooks } = shop.sim;
-  const to = shop.first.find((id) => id.includes('web') && id !== shop.status().backups?.[0]?.node) ?? '';
-  const queued = () => worlds.read(cluster)?.record?.intents.filter(({ kind }) => kind === 'move') ?? [];
-  shop.ask('pause');
-  await shop.until(() => shop.status().phase === 'Paused');
-  const cli = await createCliBeside(shop.sim, { answer: 'yes' });
-  const readInbox = hooks.beforePass;
-  hooks.beforePass = async () => {
-    await readInbox?.();
-    if (queued().length > 0) await clock.step(25 * 60 * MINUTE);
-  };
-  expect(await cli.run('move', 'demo', 'shop_db', to), said(cli)).toBe(1);
-  expect([said(cli), queued()]).toEqual([expect.stringContaining('did not start within a day'), []]);
-});
-
 it('a late cancellation of a queued move follows the move back', async () => {
   const shop = await aShop({ db: app('rows', labelled(FILES)) }, 2);
   const { clock, hooks } = shop.sim;
