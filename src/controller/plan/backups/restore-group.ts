@@ -20,6 +20,7 @@ import { STACK_LABEL } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, isJob } from '../drains/placement.ts';
+import { servicesSharingVolumes } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
 import { pinOf, reachableNode, runningOn } from './data-nodes.ts';
 import { backupMethodOf } from './method.ts';
@@ -52,10 +53,10 @@ export function servicesToStop(
     ? situation.copies.filter(({ source, disk }) => disk?.node === target && !replaced.includes(source))
     : [];
   // An interrupted restore has left its sharers waiting, although their other volumes are intact.
-  const isRepeated = !isReturn && record.backups?.services[service.name]?.halfSwappedOn === target;
-  const present = isRepeated
-    ? situation.copies.filter(({ disk, mark }) => disk?.node === target && mark === undefined)
-    : others.filter(isCurrent);
+  const present =
+    !isReturn && isOnlyInterrupted(service, target, situation)
+      ? situation.copies.filter(({ disk, mark }) => disk?.node === target && mark === undefined)
+      : others.filter(isCurrent);
   const filledSources = isReturn ? replaced : filledSourcesOf(service, swarm.services);
   const remoteSources = remoteSourcesOf(service, replaced);
   const affectedNodes = [target, ...locationsOf(service, swarm)];
@@ -131,6 +132,12 @@ export function servicesToStop(
   }
   return ok(stopped);
 }
+
+/** Whether a restore of the service was interrupted on this node, and none of another service that shares volumes with it. */
+const isOnlyInterrupted = (service: ServiceView, node: string, { record, swarm }: LiveSituation): boolean =>
+  servicesSharingVolumes(service, swarm).every(
+    ({ name }) => record.backups?.services[name]?.halfSwappedOn === (name === service.name ? node : undefined),
+  );
 
 /**
  * The additional services to stop before a restore swaps its data in. Jobs are not stopped, because any update makes
