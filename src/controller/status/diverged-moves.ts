@@ -1,4 +1,5 @@
 import { SKEP } from '../../model/commands.ts';
+import { userOf } from '../../model/data/data-users.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { moveSourceOf } from '../../model/data/move-source.ts';
 import { commandStep, remediedBy } from '../../model/diagnosis.ts';
@@ -19,13 +20,14 @@ export function divergedMoveNotices({ observed, record, plan }: StatusInput): No
   const advised = (plan?.holds ?? []).flatMap(({ nextSteps = [] }) => nextSteps.map(({ command }) => command));
   const sources = recordedCopies(record, swarm.services).flatMap((copy) => {
     const source = moveSourceOf(copy, record, swarm.services);
-    return source?.isDiverged ? source : [];
+    return source?.isDiverged ? { ...source, volume: copy.source } : [];
   });
   // The volumes of one move return together.
   const moves = new Map(sources.map((source) => [`${source.node} ${source.until}`, source]));
   return [...moves.values()].flatMap((source): Notice[] => {
-    const { node, services } = source;
-    const service = swarm.services.find((candidate) => services.includes(candidate.name) && !isJob(candidate))?.name;
+    const { node, services, volume } = source;
+    const group = swarm.services.filter((candidate) => services.includes(candidate.name) && !isJob(candidate));
+    const service = (group.find((candidate) => userOf(candidate).writes.includes(volume)) ?? group[0])?.name;
     if (!service || services.some((name) => advised.includes(SKEP.returnToSource(cluster, name, node)))) return [];
     return [
       {

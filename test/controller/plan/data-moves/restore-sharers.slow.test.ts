@@ -14,8 +14,8 @@ const web = {
   volumes: [mount('uploads'), mount('rows', '/rows', { read_only: true })],
 };
 
-async function aWorker(services: object) {
-  const shop = await aShop(services, 1);
+async function aWorker(services: object, count = 1) {
+  const shop = await aShop(services, count);
   const { sim } = shop;
   const backups = () => sim.worlds.read(sim.cluster)?.record?.backups;
   const cli = await createCliBeside(sim, { answer: 'yes' });
@@ -44,8 +44,10 @@ async function aWorker(services: object) {
         const { work } = backups() ?? {};
         return work?.act.kind === 'swap' ? ok({ id: work.id, result: { problem: 'I/O error' } }) : observe(...args);
       };
+      const ended = backups()?.results?.length;
       await type(`${line} --no-wait`);
-      await shop.until(() => shop.status().backupRequests?.some(({ state }) => state === 'Failed'));
+      await shop.until(() => backups()?.results?.length !== ended);
+      await wait(1_000);
       Object.assign(data, { observe });
     },
   };
@@ -60,6 +62,14 @@ describe('an interrupted restore', () => {
     await shop.type(SKEP.restore('demo', 'shop_db'));
     expect(shop.running()).toHaveLength(2);
   });
+
+  it('of that sharer keeps it stopped when the other one is repeated', async () => {
+    const shop = await aWorker({ db, web });
+    await shop.failSwapOf(SKEP.restore('demo', 'shop_db'));
+    await shop.failSwapOf(SKEP.restore('demo', 'shop_web'));
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    expect(shop.running()).toEqual(['shop_db']);
+  });
 });
 
 describe('a restore of only some volumes of a move', () => {
@@ -69,6 +79,14 @@ describe('a restore of only some volumes of a move', () => {
     await shop.type(SKEP.restore('demo', 'shop_db'));
     await shop.wait(60_000);
     expect(shop.status().holds[0]?.nextSteps?.[0]?.command).toContain(`--undo --to ${source}`);
+  });
+
+  it('is reported for the service that writes those volumes', async () => {
+    const shop = await aWorker({ web, db }, 2);
+    const from = shop.status().backups?.[0]?.node;
+    await shop.type(SKEP.move('demo', 'shop_db', shop.first.find((id) => id.includes('web') && id !== from) ?? ''));
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    expect(shop.status().notices?.find(({ kind }) => kind === 'MoveDiverged')?.subject?.name).toBe('shop_db');
   });
 
   it('is not brought back by the undo of a return, which would empty the others', async () => {
