@@ -207,8 +207,13 @@ function swap(world: World, machine: WorldMachine, service: string, { sources, m
   const completed = machine.swaps?.[mark];
   if (completed) return { problem: null, replaced: completed };
   const staged = undoes === undefined ? machine.staged?.[mark] : undefined;
+  // A node finds the journal of a restore by its service, and the files of a move by their mark alone.
   const undone = (machine.things ?? []).filter(
-    ({ replaced }) => replaced && replaced.mark === undoes && sources.includes(replaced.source),
+    ({ replaced }) =>
+      replaced &&
+      replaced.mark === undoes &&
+      sources.includes(replaced.source) &&
+      (replaced.service === service || isMoveMark(replaced.mark)),
   );
   if (!staged && undone.length === 0) return { problem: 'there is no data to swap in', isUnchanged: true };
   const earlier = undone.find(({ returnedBy }) => returnedBy)?.returnedBy;

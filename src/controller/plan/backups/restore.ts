@@ -2,6 +2,7 @@ import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isReturn, isUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
+import { parseReplacedVolume } from '../../../model/data/replaced-data.ts';
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { describeProblem } from '../../../model/problem.ts';
@@ -202,7 +203,10 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
   if (result.problem === null) {
     const swapped = afterSwap(entry, operation, result, situation.now);
     const { aside: _, ...withoutUndo } = swapped;
-    const hasUndo = mayBeUndone(operation, situation.swarm);
+    // A repeated return completes the first one, whose journal only an undo of that service would find.
+    const { service = operation.service } = parseReplacedVolume(result.replaced?.[0] ?? '') ?? {};
+    const hasUndo =
+      (service === operation.service || !isReturn(operation.swap)) && mayBeUndone(operation, situation.swarm);
     const noUndo =
       !hasUndo &&
       result.replaced?.length &&

@@ -37,12 +37,18 @@ async function aWorker(services: object, count = 1) {
       await wait(60_000);
       return from;
     },
+    /** The node completes the swap, but reports a failure. */
     async failSwapOf(line: string) {
       const data = sim.provider.data ?? expect.fail('there is no data work');
       const { observe } = data;
       data.observe = async (...args) => {
         const { work } = backups() ?? {};
-        return work?.act.kind === 'swap' ? ok({ id: work.id, result: { problem: 'I/O error' } }) : observe(...args);
+        const hasSwapped = sim.worlds
+          .read(sim.cluster)
+          ?.machines.some(({ helper }) => helper?.act.kind === 'swap' && helper.result);
+        return hasSwapped && work?.act.kind === 'swap'
+          ? ok({ id: work.id, result: { problem: 'I/O error' } })
+          : observe(...args);
       };
       const ended = backups()?.results?.length;
       await type(`${line} --no-wait`);
@@ -96,5 +102,16 @@ describe('a restore of only some volumes of a move', () => {
     await shop.type(SKEP.restore('demo', 'shop_worker'));
     await shop.type(SKEP.returnToSource('demo', 'shop_web', source));
     expect(await shop.run(SKEP.undoRestore('demo', 'shop_web'))).toBe(2);
+  });
+});
+
+describe('a return that completes the unseen swap of another service', () => {
+  it('offers no undo, because the journal on the node is that of the other service', async () => {
+    const shop = await aWorker({ web: app('uploads', labelled(FILES)), worker: app('uploads', labelled(FILES)) });
+    const source = await shop.loseDestination();
+    await shop.type(SKEP.restore('demo', 'shop_web'));
+    await shop.failSwapOf(SKEP.returnToSource('demo', 'shop_web', source));
+    await shop.type(SKEP.returnToSource('demo', 'shop_worker', source));
+    expect(await shop.run(SKEP.undoRestore('demo', 'shop_worker'))).toBe(2);
   });
 });
