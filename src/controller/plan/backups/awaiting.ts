@@ -277,15 +277,15 @@ export function releaseSteps(
 }
 
 /**
- * The restore that may have left mixed data in the service's volumes: its own, else that of a service that shares them. A
- * return also swaps the volumes of indirect sharers.
+ * The restore that may have left mixed data in the service's volumes: its own, else that of a waiting service that shares
+ * them. A return also swaps the volumes of indirect sharers.
  */
 export function interruptedRestoreOf(
   service: ServiceView,
   entries: Readonly<Record<string, ServiceBackupRecord>>,
   swarm: SwarmView,
 ): { readonly service: string; readonly node: string } | null {
-  for (const { name } of servicesSharingVolumes(service, swarm)) {
+  for (const { name } of servicesSharingVolumes(service, swarm).filter(isAwaitingRestore)) {
     const node = entries[name]?.halfSwappedOn;
     if (node !== undefined) return { service: name, node };
   }
