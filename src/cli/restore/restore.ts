@@ -8,6 +8,7 @@ import { leftAsIs } from '../../operations/restore/left-as-is.ts';
 import { busyReason, planRestores } from '../../operations/restore/plan-restores.ts';
 import { printable } from '../../report/printable.ts';
 import { findServiceBackup, type ServiceBackup } from '../../report/service-backup.ts';
+import { readStatus } from '../../report/status-files.ts';
 import { listSnapshots } from '../backup/list-snapshots.ts';
 import { type DataIntentRequest, statusForRequest, submitRequests } from '../backup/requests.ts';
 import { print, printStderr } from '../command.ts';
@@ -65,9 +66,28 @@ export async function restore(
     throw new CliError(skipped.join('\n'), service === undefined ? EXIT.failure : EXIT.badInput);
   for (const reason of skipped) printStderr(context, printable(reason));
   await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
+  assertDataUnmoved(requests, file, await readStatus(paths.status, name));
   const code = await submitRequests(name, requests, flags, paths, context);
   if (code === EXIT.success && jobs.length > 0) print(context, rerunAdvice(name, jobs, file.status).map(printable));
   return skipped.length > 0 && code === EXIT.success ? EXIT.failure : code;
+}
+
+/**
+ * Rejects if the data that a restore would replace has changed its node since the prompt. The controller detects only a move
+ * that ends after the request, and takes any later request for a deliberate restore on the source.
+ */
+function assertDataUnmoved(requests: readonly DataIntentRequest[], shown: StatusFile, latest: StatusFile | null): void {
+  for (const { service, snapshot } of requests) {
+    const [before, now] = [shown, latest].map(
+      (file) => file?.status.backups?.find((one) => one.service === service)?.node,
+    );
+    if (snapshot && before !== undefined && now !== undefined && now !== before)
+      throw new CliError(
+        printable(
+          `The data of ${service} was on ${before}, and is now on ${now}. Nothing was done. Repeat the command to restore it.`,
+        ),
+      );
+  }
 }
 
 /** For `--undo --to`. The service may have no backup method. */
