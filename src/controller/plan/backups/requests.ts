@@ -12,7 +12,7 @@ import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
-import { backupAvailabilityOf, releaseStep } from './awaiting.ts';
+import { backupAvailabilityOf, interruptedRestoreOf, releaseStep } from './awaiting.ts';
 import { startBackup } from './backup.ts';
 import { toRecordedSnapshot } from './backup-result.ts';
 import { pinOf, reachableNode, restoreTarget, runningNode } from './data-nodes.ts';
@@ -106,7 +106,7 @@ function decide(
   const method = backupMethodOf(service);
   const entry = entries[service.name];
   if (!method || !entry) return refuse(`${service.name} has no backup method. Set the label skep.backup`);
-  if (ref.kind === 'StartEmpty') return startEmpty(ref, service, entry, situation);
+  if (ref.kind === 'StartEmpty') return startEmpty(ref, service, entry, entries, situation);
   if (ref.kind === 'Undo') return undo(ref, service, method.way, entry, situation);
   if (ref.kind === 'Restore') return restore(request, service, method.way, entry, situation);
   if (isAwaitingRestore(service))
@@ -126,19 +126,21 @@ function decide(
 /**
  * Handles `skep restore --empty`: lets a waiting service start without its data, and records the backup of that data as
  * `notRestored`. The request succeeds once the service is seen not to wait any more. It is refused after an interrupted
- * restore, which may have left mixed data.
+ * restore of it or of a service that shares its volumes, which may have left mixed data.
  */
 function startEmpty(
   request: RequestRef,
   service: ServiceView,
   previous: ServiceBackupRecord,
+  entries: Readonly<Record<string, ServiceBackupRecord>>,
   situation: LiveSituation,
 ): Decision {
   if (!isAwaitingRestore(service))
     return { kind: 'end', hasSucceeded: true, message: `${service.name} no longer waits for a restore` };
-  if (previous.halfSwappedOn !== undefined)
+  const interrupted = interruptedRestoreOf(service, entries, situation.swarm);
+  if (interrupted)
     return refuse(
-      `an interrupted restore may have left a mix of old and new data on ${previous.halfSwappedOn}. Run ${SKEP.restore(situation.record.cluster, service.name)}`,
+      `an interrupted restore may have left a mix of old and new data on ${interrupted.node}. Run ${SKEP.restore(situation.record.cluster, interrupted.service)}`,
     );
   const { proof, rowsLost, ...entry } = previous;
   const availability = backupAvailabilityOf(service, situation);

@@ -65,6 +65,7 @@ describe('an interrupted restore', () => {
     await shop.failSwapOf(SKEP.restore('demo', 'shop_db'));
     const { nextSteps } = shop.status().backups?.find(({ service }) => service === 'shop_web') ?? {};
     expect.soft(nextSteps).toMatchObject([{ command: SKEP.restore('demo', 'shop_db') }]);
+    expect(await shop.run(SKEP.startEmpty('demo', 'shop_web'))).toBe(1);
     await shop.type(SKEP.restore('demo', 'shop_db'));
     expect(shop.running()).toHaveLength(2);
   });
