@@ -50,7 +50,7 @@ async function firstSuccess<T, P>(
     if (winner === null || winner.result === null) return null;
     if (winner.result.ok) return winner.result;
     problems.push(winner.result.problem);
-    pending.splice(pending.indexOf(winner.each), 1);
+    void pending.splice(pending.indexOf(winner.each), 1);
   }
   return null;
 }

@@ -50,7 +50,7 @@ function decryptHeader(line: string, key: Buffer): string | null {
   // `open` throws when a length is wrong.
   if (key.length !== nacl.secretbox.keyLength || nonce.length !== nacl.secretbox.nonceLength) return null;
   const decrypted = nacl.secretbox.open(data, nonce, key);
-  if (decrypted === false) return null;
+  if (decrypted === null) return null;
   return `${name}: ${Buffer.concat([Buffer.of(DATA, decrypted.length), decrypted]).toString('base64')}`;
 }
 
