@@ -63,7 +63,7 @@ const labelled = (kind, labels) => all(kind, { label_selector: labels, sort: 'id
 async function all(kind, query) {
   const found = new Map();
   let total;
-  for (let page = 1; page !== null; ) {
+  for (let page = 1; page !== null;) {
     const paging = new URLSearchParams({ ...query, per_page: 50, page });
     const { [kind]: resources, meta } = await call('GET', `${kind}?${paging}`);
     // One was deleted, so another has moved to a page that was read before.

@@ -66,7 +66,7 @@ export async function runAgent(agent: AgentOptions, signal: AbortSignal): Promis
 
   sink.emit('SKP601', { cluster, what: machine });
   try {
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const problem = await poll();
       if (problem && failures === 0) sink.emit('SKP605', { what: describeProblem(problem) });
       failures = problem ? failures + 1 : 0;

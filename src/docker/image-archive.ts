@@ -99,7 +99,7 @@ async function indexArchive(file: FileHandle): Promise<ImageArchive> {
 /** The names in an image's archive are short, so it has no extended headers. */
 async function entriesOf(file: FileHandle): Promise<readonly TarEntry[]> {
   const entries: TarEntry[] = [];
-  for (let start = 0; ; ) {
+  for (let start = 0; ;) {
     const block = await readAt(file, start, BLOCK);
     if (block[0] === 0) return entries;
     const header = readTarHeader(block);

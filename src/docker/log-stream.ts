@@ -37,7 +37,7 @@ export function createLogParser(isTty: boolean): LogParser {
   }
 
   function splitLines(from: LogRecord['stream'], payload: Buffer, records: LogRecord[]): void {
-    for (let start = 0; start < payload.length; ) {
+    for (let start = 0; start < payload.length;) {
       const newline = payload.indexOf(NEWLINE, start);
       const end = newline < 0 ? payload.length : newline;
       const line = partial[from];
@@ -54,7 +54,7 @@ export function createLogParser(isTty: boolean): LogParser {
   return {
     push(chunk) {
       const records: LogRecord[] = [];
-      for (let offset = 0; offset < chunk.length; ) {
+      for (let offset = 0; offset < chunk.length;) {
         const size = Math.min(remaining || HEADER_BYTES - header.length, chunk.length - offset);
         const part = chunk.subarray(offset, offset + size);
         offset += size;

@@ -109,7 +109,7 @@ export function createSimulation(seed: number, decide: PlannerFunction, options:
 }
 
 async function whenIdle(people: Simulation['people']): Promise<void> {
-  for (let idle: Promise<void> | null = null; idle !== people.idle; ) {
+  for (let idle: Promise<void> | null = null; idle !== people.idle;) {
     idle = people.idle;
     await idle;
     await new Promise((resolve) => setImmediate(resolve));

@@ -46,7 +46,7 @@ async function passOf(sim: SimulatedController): Promise<Reading> {
 /** Every reading from now on until the cluster rests, one a pass. */
 async function readingsOf(sim: SimulatedController, isAsDeclared: () => Promise<boolean>): Promise<readonly Reading[]> {
   const seen: Reading[] = [];
-  for (const end = sim.clock.now() + 300_000; sim.clock.now() < end; ) {
+  for (const end = sim.clock.now() + 300_000; sim.clock.now() < end;) {
     const { rest, nextMs } = await sim.pass();
     const now = reading(sim.status());
     seen.push(now);

@@ -32,7 +32,7 @@ const workers = async (sim: SimulatedController) =>
 const whys = (sim: SimulatedController) => sim.status().status.holds.map(({ reason, why }) => `${reason}: ${why}`);
 
 async function reconcileFor(sim: SimulatedController, ms: number): Promise<void> {
-  for (const end = sim.clock.now() + ms; sim.clock.now() < end; ) {
+  for (const end = sim.clock.now() + ms; sim.clock.now() < end;) {
     await sim.pass();
     await sim.clock.step(5_000);
   }

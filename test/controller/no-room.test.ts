@@ -23,7 +23,7 @@ it('creating a machine is retried until the cloud has capacity, with no other ac
   sim.declare({ workers: { web: 3 }, spec: { provider: 'cloud', cloud: { program: 'paper', zones: [] } } });
   const told = new Set<string>();
   async function reconcileFor(ms: number): Promise<void> {
-    for (const end = sim.clock.now() + ms; sim.clock.now() < end; ) {
+    for (const end = sim.clock.now() + ms; sim.clock.now() < end;) {
       const { nextMs } = await sim.pass();
       told.add(sim.status().status.because.replace(/; (not Ready|in progress) since.*/, ''));
       await sim.clock.step(nextMs ?? 20_000);

@@ -34,7 +34,7 @@ describe('the tofu plugin with a real OpenTofu', { timeout: 600_000 }, () => {
   /** Returns in the middle of an apply: the container is there, and OpenTofu does not know it yet. */
   async function untilMade(count: number, more = {}): Promise<void> {
     const filters = { label: ['skep-owner'], ...more };
-    for (const end = Date.now() + 120_000; Date.now() < end; )
+    for (const end = Date.now() + 120_000; Date.now() < end;)
       if ((await engine.ask<readonly unknown[]>('/containers/json?all=1', filters)).length === count) return;
     throw new Error('no container came');
   }

@@ -12,7 +12,7 @@ const FLEET = { managers: 3, workers: { web: 4 } } as const;
 async function toldOf(sim: SimulatedController, ms: number): Promise<readonly string[]> {
   const told = new Set<string>();
   let alerts: readonly TrackedAlert[] = [];
-  for (const end = sim.clock.now() + ms; sim.clock.now() < end; ) {
+  for (const end = sim.clock.now() + ms; sim.clock.now() < end;) {
     await sim.pass();
     const { status } = sim.status();
     const [now, monotonic] = [sim.clock.now(), sim.clock.monotonic()];

@@ -185,7 +185,7 @@ async function startRace(made: TestTable, name: string, place: string, isGone: b
       const at = { ...ref, term: 2 };
       const options = { table: made.table, arnOf, clock: systemClock, random: systemRandom, times: WAITS };
       const swarm = createTableSwarm(options, createAgentPoller(options));
-      for (const end = Date.now() + FOUND_MS; ; ) {
+      for (const end = Date.now() + FOUND_MS; ;) {
         const there = await machines();
         const inside = worlds
           .read(ref.cluster)

@@ -43,7 +43,7 @@ describe('the fleet history', () => {
     const { history, harness } = await aPast();
     for (let i = 1; i <= 250; i++) history.emit('SKP306', { cluster: 'shop', what: `pause by p${i}.` });
     const seen: string[] = [];
-    for (let path: string | undefined = 'history'; path; ) {
+    for (let path: string | undefined = 'history'; path;) {
       const page = await harness.text(`/${path}`);
       seen.push(...[...page.matchAll(/pause by (p\d+)\./g)].map(([, who = '']) => who));
       path = /<a class="button" href="([^"]+)">Older/.exec(page)?.[1]?.replaceAll('&amp;', '&');

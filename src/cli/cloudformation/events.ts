@@ -75,7 +75,7 @@ async function* pollEvents(
   region: RegionClient,
   { clock, signal }: CliContext,
 ): AsyncGenerator<readonly ApiStackEvent[]> {
-  for (let last = after; ; ) {
+  for (let last = after; ;) {
     const newEvents: ApiStackEvent[] = [];
     for await (const event of eventsOf(stackId, region)) {
       if (event.EventId === last) break;

@@ -50,7 +50,7 @@ export async function findManager(
   context: CliContext,
 ): Promise<ManagerSearch> {
   const { clock, signal } = context;
-  for (const deadline = clock.monotonic() + MANAGER_TIMEOUT_MS; ; ) {
+  for (const deadline = clock.monotonic() + MANAGER_TIMEOUT_MS; ;) {
     const ids = await instancesOf(resources, region);
     const probes = await Promise.all(ids.map((id) => captureDocker(['exec', id, 'sh', '-c', PROBE_SCRIPT], context)));
     const instanceWithOutput = (output: string): string | null =>

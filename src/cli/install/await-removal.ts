@@ -88,7 +88,7 @@ async function follow(removal: Removal, access: RemovalAccess, paths: Paths, con
     return hasRoutes ? 'the proxy still has its routes' : `Docker still has ${services.join(', ')}`;
   }
 
-  for (let printed = ''; ; ) {
+  for (let printed = ''; ;) {
     const status = (await readStatus(paths.status, cluster))?.status;
     const isCurrent = status && !status.staleSince && isAlive(await readController(paths.status), clock.now());
     const reason = isCurrent ? await advance(status) : 'the controller has no current status';

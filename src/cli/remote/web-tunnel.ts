@@ -92,7 +92,7 @@ export async function openWebTunnel(hosts: WebHosts, port: number | undefined, c
     let link = await linkOf();
     print(context, `Web UI: ${link}`);
     printStderr(context, `Connected to ${machine}. Press Ctrl-C to close the tunnel.`);
-    for (let isLinkCurrent = true; ; ) {
+    for (let isLinkCurrent = true; ;) {
       await clock.sleep(POLL_MS, signal);
       const current = await hosts.current();
       if (current && current.machine !== machine) {

@@ -61,7 +61,7 @@ export async function followNewTasks(
   async function search(): Promise<void> {
     let { file } = connection;
     let readAt = clock.monotonic();
-    for (let idleSearches = 0; ; ) {
+    for (let idleSearches = 0; ;) {
       await clock.sleep(SEARCH_INTERVAL_MS, signal);
       if (open.size === 0 || clock.monotonic() - readAt >= STATUS_INTERVAL_MS) {
         file = (await readStatus()) ?? file;

@@ -20,8 +20,7 @@ interface Following {
 }
 
 type Outcome<T> =
-  | { readonly end: 'done'; readonly value: T }
-  | { readonly end: 'interrupted' | 'noController' | 'timeout' };
+  { readonly end: 'done'; readonly value: T } | { readonly end: 'interrupted' | 'noController' | 'timeout' };
 
 /**
  * Reads a cluster's status until `check` returns a value other than undefined. The status is checked once more after an

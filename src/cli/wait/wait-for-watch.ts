@@ -25,7 +25,7 @@ export async function waitForWatch(
   if (!stack || !hash)
     throw badInput(`--stack ${deployment}: expected STACK@HASH, with the whole deployment.hash of the stack's status`);
   const shouldPrint = createProgressFilter();
-  for (let remainingMs = timeoutMs; !signal.aborted; ) {
+  for (let remainingMs = timeoutMs; !signal.aborted;) {
     const polledAt = clock.monotonic();
     const file = await readStatus(statusDir, cluster);
     const reported = file && evaluateWatch(file.status, stack, hash);

@@ -39,7 +39,7 @@ export function createAlarmHeap<K>(): AlarmHeap<K> {
       const first = heap[0];
       if (last === undefined || first === undefined) return last;
       heap[0] = last;
-      for (let i = 0; ; ) {
+      for (let i = 0; ;) {
         const child = dueAtOf(2 * i + 1) <= dueAtOf(2 * i + 2) ? 2 * i + 1 : 2 * i + 2;
         if (dueAtOf(i) <= dueAtOf(child)) return first;
         swap(i, child);

@@ -114,7 +114,7 @@ export async function awaitLeader(
   { account, cluster, clock, signal, report }: Launcher,
   isReady: LeaderCheck,
 ): Promise<void> {
-  for (const deadline = clock.monotonic() + TAKEOVER_TIMEOUT_MS; clock.monotonic() < deadline; ) {
+  for (const deadline = clock.monotonic() + TAKEOVER_TIMEOUT_MS; clock.monotonic() < deadline;) {
     const { leader, status } = await readControllerState(table, cluster, account.now);
     if (leader && (await isReady(leader, status))) return;
     report('waiting for the controller');

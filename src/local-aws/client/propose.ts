@@ -47,7 +47,7 @@ export async function proposeChangeSet(
 /** All changes of a change set, given the first page of its description. */
 export async function changesOf(first: ChangeSet, { call }: RegionClient): Promise<readonly ResourceChange[]> {
   const changes: ResourceChange[] = [];
-  for (let page = first; ; ) {
+  for (let page = first; ;) {
     changes.push(...(page.Changes ?? []).map(({ ResourceChange }) => ResourceChange));
     if (!page.NextToken) return changes;
     page = await call('DescribeChangeSet', { ChangeSetName: first.ChangeSetId, NextToken: page.NextToken });

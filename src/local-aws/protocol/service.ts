@@ -12,12 +12,7 @@ export interface AwsCaller {
 
 /** A value in a response. Undefined fields are omitted. */
 export type ResponseValue =
-  | string
-  | number
-  | boolean
-  | Date
-  | readonly ResponseValue[]
-  | { readonly [key: string]: ResponseValue | undefined };
+  string | number | boolean | Date | readonly ResponseValue[] | { readonly [key: string]: ResponseValue | undefined };
 export type OutputMap = Extract<ResponseValue, { readonly [key: string]: ResponseValue | undefined }>;
 
 /** One action of a service, such as `DescribeStacks`. May reject with a `ServiceError`. */

@@ -169,7 +169,7 @@ const etagOf = (body: Buffer): string => `"${createHash('md5').update(body).dige
  */
 function decodeAwsChunked(rawBody: Buffer): Buffer {
   const chunks: Buffer[] = [];
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const dataStart = rawBody.indexOf('\r\n', offset) + 2;
     const length = Number.parseInt(rawBody.toString('latin1', offset, dataStart), 16);
     if (dataStart < 2 || !(length > 0)) return Buffer.concat(chunks);

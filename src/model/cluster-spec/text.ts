@@ -5,8 +5,7 @@ import type { SpecValidationError } from '../validation-error.ts';
 export const MAX_FILE_BYTES = 1_048_576;
 
 export type Text =
-  | { readonly ok: true; readonly text: string }
-  | { readonly ok: false; readonly error: SpecValidationError };
+  { readonly ok: true; readonly text: string } | { readonly ok: false; readonly error: SpecValidationError };
 
 /** The error for a file larger than `MAX_FILE_BYTES`. */
 export function tooLarge(path: string, bytes: number): SpecValidationError {

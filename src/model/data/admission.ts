@@ -24,8 +24,7 @@ export interface ObservedSource {
  * while all its users are stopped. `system`: it belongs to the node, and is never moved or replaced.
  */
 export type SourceAdmission =
-  | { readonly kind: 'own' }
-  | { readonly kind: 'shared' | 'system'; readonly reason: string };
+  { readonly kind: 'own' } | { readonly kind: 'shared' | 'system'; readonly reason: string };
 
 const below = (parent: string, names: string): readonly string[] => names.split(' ').map((name) => `${parent}/${name}`);
 

@@ -77,8 +77,7 @@ export type CopyRequest = Readonly<z.infer<typeof copyRequestSchema>>;
  * - `unknown`: writing it was attempted, and the result was lost. It is not attempted again.
  */
 export type SubmitResult =
-  | { readonly kind: 'accepted' }
-  | { readonly kind: 'rejected' | 'unknown'; readonly reason: string };
+  { readonly kind: 'accepted' } | { readonly kind: 'rejected' | 'unknown'; readonly reason: string };
 
 export const describeSubmitFailure = (
   { kind, reason }: Exclude<SubmitResult, { kind: 'accepted' }>,

@@ -14,8 +14,7 @@ type LabelTarget = 'service' | 'volume' | 'node' | 'container' | 'config or secr
 
 /** A fixed list, or a description with an optional check. */
 export type LabelValues =
-  | readonly string[]
-  | { readonly description: string; readonly accepts?: (value: string) => boolean };
+  readonly string[] | { readonly description: string; readonly accepts?: (value: string) => boolean };
 
 export interface UserLabel {
   readonly setBy: 'user';

@@ -144,7 +144,7 @@ export async function followLogs(
       if (progress) advance(progress, entry);
     };
     await deliver(await readTails(access, first.value, shown, request, signal, trackCursor));
-    for (let inspection = first.value; ; ) {
+    for (let inspection = first.value; ;) {
       openStreams(inspection);
       await clock.sleep(POLL_MS, signal);
       const next = await services.inspect(cluster, service, signal);

@@ -38,7 +38,7 @@ export function createWatch(
   const cooldownUntil = new Map<string, number>();
 
   async function pollLoop(cluster: ClusterName): Promise<void> {
-    for (let everyMs = POLL_INTERVAL_MS; ; ) {
+    for (let everyMs = POLL_INTERVAL_MS; ;) {
       await clock.sleep(everyMs, closed);
       const previous = states.get(cluster);
       if (!previous) return;

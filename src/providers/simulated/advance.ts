@@ -30,7 +30,7 @@ export function advance(world: World, now: number): void {
 
 /** Applies all consequences of a change made at `world.at`. Call after every change. */
 export function settle(world: World): void {
-  for (let changed = true; changed; ) {
+  for (let changed = true; changed;) {
     reclaimSpotMachines(world);
     changed = settleBoots(world);
     changed = settleJoins(world) || changed;

@@ -60,7 +60,7 @@ const NONCE = 0x1a;
 
 function readRecord(record: Buffer): { readonly data: Buffer; readonly nonce: Buffer } {
   const fields = new Map<number, Buffer>();
-  for (let offset = 0; offset < record.length; ) {
+  for (let offset = 0; offset < record.length;) {
     const [tag = 0, size = 0] = record.subarray(offset, offset + 2);
     const isBytes = tag === DATA || tag === NONCE;
     if (isBytes) fields.set(tag, record.subarray(offset + 2, offset + 2 + size));

@@ -84,7 +84,7 @@ describe('kubernetes-sigs/cluster-api #13020', () => {
     const old = await namesOf(sim);
     /** Machines that are made from now on never boot. */
     const passFor = async (ms: number): Promise<void> => {
-      for (const end = sim.clock.now() + ms; sim.clock.now() < end; ) {
+      for (const end = sim.clock.now() + ms; sim.clock.now() < end;) {
         await sim.pass();
         const never = { how: 'never', left: 100 } as const;
         const nature = new AbortController().signal;

@@ -98,7 +98,7 @@ describe('the table-backed swarm provider', () => {
     it('are queued within one controller, and rejected from an older term', async () => {
       const { swarm } = open();
       const agent = (async () => {
-        for (let done = 0; done < 3; ) {
+        for (let done = 0; done < 3;) {
           await clock.sleep(100);
           const now = must(await readOrder(table, CLUSTER, signal));
           if (now?.state !== 'open') continue;

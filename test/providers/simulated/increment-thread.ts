@@ -10,7 +10,7 @@ const signal = new AbortController().signal;
 const cluster = 'demo' as ClusterName;
 
 let conflicts = 0;
-for (let done = 0; done < times; ) {
+for (let done = 0; done < times;) {
   const seen = await records.read(cluster, signal);
   if (!seen.ok || !seen.value) throw new Error('no record');
   const { revision, term } = seen.value;

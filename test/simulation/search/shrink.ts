@@ -33,9 +33,9 @@ async function fewest(
   stillFails: (kept: readonly TimedEvent[]) => Promise<boolean>,
 ): Promise<readonly TimedEvent[]> {
   let kept = all;
-  for (let size = Math.ceil(kept.length / 2); size >= 1 && kept.length > 0; ) {
+  for (let size = Math.ceil(kept.length / 2); size >= 1 && kept.length > 0;) {
     const before = kept.length;
-    for (let from = 0; from < kept.length; ) {
+    for (let from = 0; from < kept.length;) {
       const without = [...kept.slice(0, from), ...kept.slice(from + size)];
       if (await stillFails(without)) kept = without;
       else from += size;

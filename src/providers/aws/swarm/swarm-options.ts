@@ -48,7 +48,7 @@ export async function poll<T>(
   check: () => Promise<T | null>,
   signal: AbortSignal,
 ): Promise<T | null> {
-  for (const deadline = clock.monotonic() + limitMs; ; ) {
+  for (const deadline = clock.monotonic() + limitMs; ;) {
     const result = await check();
     if (result !== null || clock.monotonic() >= deadline) return result;
     await clock.sleep(times.pollMs, signal);

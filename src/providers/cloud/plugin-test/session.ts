@@ -131,7 +131,7 @@ export function createPluginSession({
 
   async function sendWithRetry(request: PluginRequest, signal: AbortSignal): Promise<PluginResponse> {
     const startedAt = clock.monotonic();
-    for (let attemptsLeft = MAX_ATTEMPTS; ; ) {
+    for (let attemptsLeft = MAX_ATTEMPTS; ;) {
       const response = await send(request, signal);
       if (!('error' in response) || clock.monotonic() - startedAt > BUSY_RETRY_BUDGET_MS) return response;
       if (response.error.kind === 'unclear') attemptsLeft -= 1;

@@ -109,7 +109,7 @@ export async function createOperator(
 
   async function work(): Promise<void> {
     let idle = '';
-    for (let deeds = 0; deeds < MOST_DEEDS; ) {
+    for (let deeds = 0; deeds < MOST_DEEDS;) {
       await sim.clock.sleep(options.everyMs);
       if (isOver || now() > scenario.quietAt + STAYS_MS) return;
       // Where there was nothing to do, there is nothing until something changes.
