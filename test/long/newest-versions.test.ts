@@ -14,15 +14,6 @@ import { handlerPermissions, missingFromStackRole } from '../support/aws/handler
 const run = promisify(execFile);
 const GO = fileURLToPath(new URL('../env/go.sh', import.meta.url));
 
-/** Permissions that the templates appear not to need, and that the cfn-lint of test/stores does not list yet. */
-const UNUSED = [
-  // Probably for a target group's QuicCidEncryption, which the templates do not set.
-  'secretsmanager:CreateSecret',
-  // Listed for updates of a security group, whose schema has no such attribute yet.
-  'ec2:ModifySecurityGroupAttribute',
-  'ec2:ResetSecurityGroupAttribute',
-];
-
 /** For example, `29.10.2`. */
 async function newestVersionOf(module: string): Promise<string> {
   const { stdout } = await run(GO, ['list', '-m', '-f', '{{.Version}}', `${module}@latest`], { cwd: tmpdir() });
@@ -36,7 +27,7 @@ it('the stack role has every permission that the handler schemas of the newest c
   await run(join(environment, 'bin/pip'), ['install', '--quiet', '--no-compile', 'cfn-lint']);
   const needed = await handlerPermissions(join(environment, 'bin/python'));
   expect(needed.length).toBeGreaterThan(100);
-  expect(missingFromStackRole(needed).filter((action) => !UNUSED.includes(action))).toEqual([]);
+  expect(missingFromStackRole(needed)).toEqual([]);
 });
 
 it("the proxy's default image is the newest release of Caddy", async () => {

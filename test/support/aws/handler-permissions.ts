@@ -26,6 +26,8 @@ export const UNSET: Readonly<Record<string, RegExp>> = {
   'images that a launch configuration names by a parameter, and instances that it is copied from': /^(ssm|ec2):Get\*$/,
   'IPv6, dedicated hardware, encryption between instances and VPNs of a network':
     /^ec2:(\w+SubnetCidrBlock|ModifyVpcTenancy|CreateVpcEncryptionControl|\w+VpnGateway)$/,
+  "a security group's limit on its rules": /^ec2:(Modify|Reset)SecurityGroupAttribute$/,
+  "the encryption of a target group's QUIC connection IDs": /^secretsmanager:CreateSecret$/,
   'policies of users and groups': /^iam:\w+(User|Group)Policy$/,
   'names of sessions and descriptions of a role, and that its boundary is taken off':
     /^iam:(UpdateRole\w*|DeleteRolePermissionsBoundary)$/,
