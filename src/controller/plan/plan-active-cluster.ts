@@ -10,6 +10,7 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import { listingSteps } from './backups/awaiting.ts';
 import { planBackups } from './backups/backups.ts';
 import { planMissingData } from './backups/missing-data.ts';
+import { unobservedRestoreHolds } from './backups/unobserved-restore.ts';
 import { versionChangesOf } from './backups/version-changes.ts';
 import { advanceData } from './data/advance.ts';
 import { withFences } from './data/fencing.ts';
@@ -155,7 +156,7 @@ function planNodes(situation: Situation, fullSituation: Situation) {
     planForgotten(fullSituation),
     machinePlan,
     withFences(memberPlan, situation),
-    { holds: [...triageResult.holds, ...missingData.holds] },
+    { holds: [...triageResult.holds, ...missingData.holds, ...unobservedRestoreHolds(situation)] },
     { ...rolloutPlan, steps: [] },
     { ...rolloutPlan?.data },
     {
