@@ -25,11 +25,11 @@ export function withAddressHold(leaving: LeavingNode, situation: LiveSituation):
     node.pool?.rollout.moveData && isOutdatedNode(node, situation) && receiver && !isOutdatedNode(receiver, situation);
   const moves = countsManualMove ? movesDuringRollout(record) : record.rollout?.moves;
   const move = moves?.findLast(({ from, why }) => from === node.member?.hostname && why === undefined);
-  // The swarm can list a demoted leader as down while its containers still serve.
-  const hasFailed = node.member?.state === 'down' && node.machine.engine === null;
+  // Any other node that is down may only be rebooting. Self-healing replaces it if it does not return.
+  const isStopped = node.member?.state === 'down' && node.machine.state === 'stopped';
   // A demoted manager is removed even if a revert has made it up to date.
   const isReplaced = isOutdatedNode(node, situation) || node.stage === 'demoted';
-  if (!move || isLeaving(node) || hasFailed || !isReplaced) return leaving;
+  if (!move || isLeaving(node) || isStopped || !isReplaced) return leaving;
   if (traitsOf(desired.spec).usesLocalEngine || desired.spec.spec.aws?.balancer) return leaving;
   const change = addressDigestOf(move);
   const isConfirmed = record.intents.some((intent) => intent.kind === 'confirm-change' && intent.change === change);

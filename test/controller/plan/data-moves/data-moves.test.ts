@@ -273,7 +273,7 @@ it('a demoted source that the new leader lists as down keeps its address while i
   const removed = { steps: [{ kind: 'remove-machine', machine: old }] };
   expect(settled(world)).toMatchObject({ steps: [], holds: [{ change }] });
   expect(settled(withIntent(world, 'confirm-change', { change }))).toMatchObject(removed);
-  expect(settled(withMachine(world, old, { engine: null }))).toMatchObject(removed);
+  expect(settled(withMachine(world, old, { engine: null, state: 'stopped' }))).toMatchObject(removed);
 });
 
 describe('rollout.moveData', () => {

@@ -1,0 +1,28 @@
+import { describe, expect, it } from 'vitest';
+import { aDesired, START } from '../../../support/planner/builders.ts';
+import { aSituation, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
+import { BACKUPS, decide, W1, W2, withDatabase } from '../moves/move-world.ts';
+
+/** Nodes that fail or change around the moves of a rollout, in single decisions. */
+
+const SPEC = { ...BACKUPS, rollout: { moveData: true }, stacks: [{ name: 'shop', compose: ['shop.yaml'] }] };
+const SETTLED = { startedAt: 0, state: 'well', since: 0, weak: [] } as const;
+const OUTDATED = { hash: 'v1:old' };
+
+/** The database publishes a port. The first worker is outdated, and the second is its replacement. */
+function aRollout(dataNode: string, rollout: Partial<Situation['record']['rollout']> = {}): Situation {
+  const record = { rollout: { ...SETTLED, ...rollout } };
+  const world = aSituation({ managers: 1, web: 2 }, { workers: { web: 1 }, spec: SPEC }, record);
+  return withMachine(withDatabase(world, dataNode, { ports: ['80/tcp'] }), W1, OUTDATED);
+}
+
+describe('the hold for the address of a source', () => {
+  const hash = aDesired().pools[0].machineHash;
+  const moves = [{ volumes: ['rows'], from: W1, to: W2, hash, at: START, retriedAt: 0, cancellations: 0 }];
+  const isHeld = (world: Situation) => decide(world).holds.some(({ ask }) => ask === 'confirm-change');
+
+  it('outlasts a reboot, but not the failure of the machine', () => {
+    const down = withMachine(withMember(aRollout(W2, { moves }), W1, { state: 'down' }), W1, { engine: null });
+    expect([down, withMachine(down, W1, { unhealthy: true })].map(isHeld)).toEqual([true, false]);
+  });
+});
