@@ -1,5 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
-import { addressDigestOf, movesDuringRollout } from '../../../model/data/move.ts';
+import { addressDigestOf } from '../../../model/data/move.ts';
 import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
@@ -19,12 +19,7 @@ import { isOutdatedNode } from './advice.ts';
 export function withAddressHold(leaving: LeavingNode, situation: LiveSituation): LeavingNode {
   const { record, desired, swarm, nodes } = situation;
   const { node } = leaving;
-  const receiver = nodeNamed(record.backups?.move?.to, situation);
-  // A move back leaves a node whose address no client knows.
-  const countsManualMove =
-    node.pool?.rollout.moveData && isOutdatedNode(node, situation) && receiver && !isOutdatedNode(receiver, situation);
-  const moves = countsManualMove ? movesDuringRollout(record) : record.rollout?.moves;
-  const move = moves?.findLast(({ from, why }) => from === node.member?.hostname && why === undefined);
+  const move = record.rollout?.moves?.findLast(({ from, why }) => from === node.member?.hostname && why === undefined);
   // Any other node that is down may only be rebooting. Self-healing replaces it if it does not return.
   const isStopped = node.member?.state === 'down' && node.machine.state === 'stopped';
   // A demoted manager is removed even if a revert has made it up to date.

@@ -11,6 +11,7 @@ import { hostnameOfService, type Movable, servicesSharingVolumes, volatileReason
 import { checkMove } from '../moves/moves.ts';
 import { holdLabelOf, isAvailable, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
+import { attemptsOf } from './attempts.ts';
 import { dataToMoveOn, judgeNode, leftoversOn } from './judge.ts';
 
 /** How an operator gets the data off a node that is held for it, in an order that works. */
@@ -103,7 +104,7 @@ function adviceToMove(
 function reunionAdvice(node: Node, situation: LiveSituation): readonly Advice[] {
   const { record, swarm, nodes } = situation;
   const { pool, member } = node;
-  const move = record.rollout?.moves?.findLast(
+  const move = attemptsOf(record.rollout).findLast(
     ({ from, to, why }) => why === undefined && [from, to].includes(member?.hostname ?? ''),
   );
   if (!move || !pool || nodes.filter((other) => other.pool === pool).length <= pool.count) return [];

@@ -5,6 +5,7 @@ import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import { copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
 import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
+import { isOutdated } from '../../../model/machine-hash.ts';
 import { returnPrerequisite } from '../../../model/problems/recovery-steps.ts';
 import type { Rollout } from '../../../model/record.ts';
 import { retriedAt } from '../../../model/retry.ts';
@@ -49,9 +50,34 @@ export function withAttempt(rollout: Rollout, attempt: Attempt, situation: Situa
   };
 }
 
-/** The rollout with the start or the outcome of its move, as this reconciliation records that move. */
+/** The hash of an operator's move. It matches no machine spec, so such a move counts as no attempt. */
+const MANUAL = '';
+
+/** The recorded moves without those of operators. */
+export const attemptsOf = (rollout: Rollout | null): readonly RolloutMove[] =>
+  (rollout?.moves ?? []).filter(({ hash }) => hash !== MANUAL);
+
+/**
+ * The rollout with an operator's move that has just done its work, so that the source gets the hold for its address. A move
+ * back does not count, because it leaves a node whose address no client knows.
+ */
+function withManualMove(rollout: Rollout, move: Move, { nodes, record, now }: Situation): Rollout {
+  const { sources: volumes, from, to, phase } = move;
+  if (phase !== 'aside' || record.backups?.move?.phase === 'aside') return rollout;
+  const [source, destination] = [from, to].map((hostname) => nodes.find(({ member }) => member?.hostname === hostname));
+  if (!source?.pool?.rollout.moveData || !isOutdated(source.machine, source.pool, record)) return rollout;
+  if (!destination?.pool || isOutdated(destination.machine, destination.pool, record)) return rollout;
+  const others = (rollout.moves ?? []).filter((entry) => entry.hash !== MANUAL || entry.from !== from);
+  return {
+    ...rollout,
+    moves: [...others, { volumes, from, to, hash: MANUAL, at: now, retriedAt: 0, cancellations: 0 }],
+  };
+}
+
+/** The rollout with the start or the outcome of a move, as this reconciliation records that move. */
 export function withMove(rollout: Rollout | null, move: Move | undefined, situation: Situation): Rollout | null {
-  if (!rollout || !move?.rollout) return rollout;
+  if (!rollout || !move) return rollout;
+  if (!move.rollout) return withManualMove(rollout, move, situation);
   const { sources: volumes, from, to, asked, why } = move;
   const isKnown = asked === situation.record.backups?.move?.asked || rollout.moves?.some(({ at }) => at === asked);
   if (!isKnown) return withAttempt(rollout, { volumes, from, to }, situation);

@@ -19,7 +19,7 @@ import { type DataTurn, type DataTurnInput, hasDataSurge } from '../rollout/data
 import { isDemoted } from '../rollout/in-progress.ts';
 import type { PoolSnapshot } from '../rollout/pool-snapshots.ts';
 import { type LiveSituation, merge, operatorHold, type PartialPlan } from '../situation.ts';
-import { type Attempt, attemptHold, failedAsideHold, failedAsideOn, withAttempt } from './attempts.ts';
+import { type Attempt, attemptHold, attemptsOf, failedAsideHold, failedAsideOn, withAttempt } from './attempts.ts';
 import { forecastSteps } from './forecast-step.ts';
 import { dataToMoveOn, judgeNode, reasonMovedDataStays, servicesOfGroups } from './judge.ts';
 import { changeInProgress, healthProblemsOf, protectionProblemsOf, urgentWork } from './readiness.ts';
@@ -113,7 +113,7 @@ function sourcesIn({ pools, rollout }: DataTurnInput, situation: LiveSituation):
 function destinationOf(source: Node, snapshot: PoolSnapshot, situation: LiveSituation): Node | undefined {
   const { poolNodes, outdated, pool } = snapshot;
   const hostname = hostnameOf(source);
-  const partners = (situation.record.rollout?.moves ?? []).flatMap(({ from, to }) =>
+  const partners = attemptsOf(situation.record.rollout).flatMap(({ from, to }) =>
     from === hostname ? to : to === hostname ? from : [],
   );
   const candidates = poolNodes

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { aDesired, START } from '../../../support/planner/builders.ts';
 import { aSituation, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
-import { BACKUPS, decide, W1, W2, withDatabase } from '../moves/move-world.ts';
+import { BACKUPS, decide, W1, W2, withDatabase, withMove } from '../moves/move-world.ts';
 
 /** Nodes that fail or change around the moves of a rollout, in single decisions. */
 
@@ -24,5 +24,11 @@ describe('the hold for the address of a source', () => {
   it('outlasts a reboot, but not the failure of the machine', () => {
     const down = withMachine(withMember(aRollout(W2, { moves }), W1, { state: 'down' }), W1, { engine: null });
     expect([down, withMachine(down, W1, { unhealthy: true })].map(isHeld)).toEqual([true, false]);
+  });
+
+  it("follows an operator's move during the rollout, also after a later move, but not one from before", () => {
+    const { next } = decide(withMove(aRollout(W2), { phase: 'start', isWhole: true }));
+    const afterOther = withMove(next, { phase: 'over', service: 'other', from: '', why: 'service other not found' });
+    expect([afterOther, withMove(aRollout(W2), { phase: 'over' })].map(isHeld)).toEqual([true, false]);
   });
 });
