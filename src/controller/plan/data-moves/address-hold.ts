@@ -27,7 +27,10 @@ export function withAddressHold(leaving: LeavingNode, situation: LiveSituation):
   if (!move || isLeaving(node) || isStopped || !isReplaced) return leaving;
   if (traitsOf(desired.spec).usesLocalEngine || desired.spec.spec.aws?.balancer) return leaving;
   const change = addressDigestOf(move);
-  const isConfirmed = record.intents.some((intent) => intent.kind === 'confirm-change' && intent.change === change);
+  // Clients may have returned to the node since the confirmation of an earlier move.
+  const isConfirmed = record.intents.some(
+    (intent) => intent.kind === 'confirm-change' && intent.change === change && intent.at >= move.at,
+  );
   const hasPorts = swarm.services.some(({ ports = [], hostPorts }) => ports.length + hostPorts.length > 0);
   // The data may have moved on, or have been restored elsewhere.
   const pins = swarm.services.flatMap((service) =>
@@ -44,7 +47,9 @@ export function withAddressHold(leaving: LeavingNode, situation: LiveSituation):
       isOutdatedNode(other, situation) &&
       hasGuardedData(other, situation),
   );
-  if (isConfirmed || !hasPorts || hasOtherSource || hasGuardedData(node, situation)) return leaving;
+  // A change of the spec restarts the rollout, and may have outdated that source after this hold was reported.
+  const isLast = !hasOtherSource || move.at < (record.rollout?.startedAt ?? 0);
+  if (isConfirmed || !hasPorts || !isLast || hasGuardedData(node, situation)) return leaving;
   const common = { reason: 'ReplacementHeld', what: `remove ${node.machine.id}` } as const;
   const why = `its data has moved, but clients may still use its address ${addressOf(node)}`;
   if (destination?.machine.leaving) {

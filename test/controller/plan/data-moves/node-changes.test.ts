@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { addressDigestOf } from '../../../../src/model/data/move.ts';
 import { aDesired, START } from '../../../support/planner/builders.ts';
 import { aSituation, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
-import { BACKUPS, decide, W1, W2, withDatabase, withMove } from '../moves/move-world.ts';
+import { BACKUPS, decide, W1, W2, withDatabase, withMove, withRecord } from '../moves/move-world.ts';
 
 /** Nodes that fail or change around the moves of a rollout, in single decisions. */
 
+const M1 = 'demo-managers-0001';
 const SPEC = { ...BACKUPS, rollout: { moveData: true }, stacks: [{ name: 'shop', compose: ['shop.yaml'] }] };
 const SETTLED = { startedAt: 0, state: 'well', since: 0, weak: [] } as const;
 const OUTDATED = { hash: 'v1:old' };
@@ -30,5 +32,18 @@ describe('the hold for the address of a source', () => {
     const { next } = decide(withMove(aRollout(W2), { phase: 'start', isWhole: true }));
     const afterOther = withMove(next, { phase: 'over', service: 'other', from: '', why: 'service other not found' });
     expect([afterOther, withMove(aRollout(W2), { phase: 'over' })].map(isHeld)).toEqual([true, false]);
+  });
+
+  it('stays if a change of the spec outdates another node with data', () => {
+    const manager = { ...OUTDATED, localData: [{ kind: 'volume', name: 'uploads' }] } as const;
+    const worlds = [START + 1, START].map((startedAt) => withMachine(aRollout(W2, { moves, startedAt }), M1, manager));
+    expect(worlds.map(isHeld)).toEqual([true, false]);
+  });
+
+  it('needs another confirmation after another move', () => {
+    const change = addressDigestOf({ from: W1 });
+    const intent = { id: 'id', kind: 'confirm-change', change, by: 'ada', reason: null, until: null } as const;
+    const confirmedAt = (at: number) => withRecord(aRollout(W2, { moves }), { intents: [{ ...intent, at }] });
+    expect([START - 1, START + 1].map(confirmedAt).map(isHeld)).toEqual([true, false]);
   });
 });
