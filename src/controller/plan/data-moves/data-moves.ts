@@ -1,4 +1,5 @@
 import type { MoveOrder } from '../../../model/data/move.ts';
+import { clearedBy } from '../../../model/diagnosis.ts';
 import { type Hold, holdKind } from '../../../model/hold.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Rollout } from '../../../model/record.ts';
@@ -14,7 +15,7 @@ import { manualAvailabilityHold } from '../leaving-nodes.ts';
 import { failedSourceHold } from '../moves/failed-source.ts';
 import { isMoveInProgress, runningJob } from '../moves/moves.ts';
 import { stalledMoveHold } from '../moves/unattended.ts';
-import { isAvailable, isLeaving, type Node } from '../nodes.ts';
+import { describeUnreachableEngine, isAvailable, isLeaving, type Node } from '../nodes.ts';
 import { type DataTurn, type DataTurnInput, hasDataSurge } from '../rollout/data-turn.ts';
 import { isDemoted } from '../rollout/in-progress.ts';
 import type { PoolSnapshot } from '../rollout/pool-snapshots.ts';
@@ -293,8 +294,19 @@ function pinInAdvance(
   return mayPin ? { steps } : {};
 }
 
+/** Self-healing sees no fault in a node that the swarm lists as ready, so nothing else would end the wait for its engine. */
+const silentDestinationHold = (source: Node, { machine }: Node): Hold => ({
+  reason: 'ReplacementHeld',
+  what: `replace ${source.machine.id}`,
+  why: `its data cannot move to the new node: ${describeUnreachableEngine(machine)}`,
+  ...clearedBy(`restore skep's access to the engine of ${machine.id}, for example by rebooting that machine`),
+});
+
 /** Launches and admits the destination, and then starts the move of the next group. */
 function proceed({ node, snapshot: { pool }, destination }: Source, situation: LiveSituation): Decision {
+  const isSilent = destination?.stage === 'silent' && destination.member?.state === 'ready';
+  if (isSilent && situation.now - destination.machine.createdAt >= pool.health.startupTimeoutMs)
+    return { holds: [silentDestinationHold(node, destination)], surgePool: pool.name };
   if (!destination?.member || !(isAvailable(destination) || destination.stage === 'aside'))
     return { ...waitFor(node, 'its new node is not ready'), surgePool: pool.name };
   if (isDiscarded(destination.member.labels))

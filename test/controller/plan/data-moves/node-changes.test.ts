@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { addressDigestOf } from '../../../../src/model/data/move.ts';
 import { aDesired, START } from '../../../support/planner/builders.ts';
 import { aSituation, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
-import { BACKUPS, decide, W1, W2, withDatabase, withMove, withRecord } from '../moves/move-world.ts';
+import { BACKUPS, decide, MINUTE, W1, W2, withDatabase, withMove, withRecord } from '../moves/move-world.ts';
 
 /** Nodes that fail or change around the moves of a rollout, in single decisions. */
 
@@ -46,4 +46,10 @@ describe('the hold for the address of a source', () => {
     const confirmedAt = (at: number) => withRecord(aRollout(W2, { moves }), { intents: [{ ...intent, at }] });
     expect([START - 1, START + 1].map(confirmedAt).map(isHeld)).toEqual([true, false]);
   });
+});
+
+it('a destination that is ready but silent holds the rollout after its startup timeout', () => {
+  const holdsAt = (minutes: number) =>
+    decide(withMachine(aRollout(W1), W2, { engine: null, createdAt: START - minutes * MINUTE })).holds;
+  expect([9, 10].map(holdsAt)).toMatchObject([[], [{ reason: 'ReplacementHeld', why: expect.stringContaining(W2) }]]);
 });
