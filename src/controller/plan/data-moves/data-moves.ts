@@ -92,11 +92,15 @@ function planTurn(situation: LiveSituation, input: DataTurnInput): DataMovesPlan
   return planSources(sources, { ...input, rollout }, situation);
 }
 
-/** The sources in the order of their replacement: one that has begun, then the managers with their leader last, then the workers. */
+/**
+ * The sources in the order of their replacement: one that has begun, then those of a pool that exceeds its count, which blocks
+ * the nodes without data, then the managers with their leader last, then the workers.
+ */
 function sourcesIn({ pools, rollout }: DataTurnInput, situation: LiveSituation): readonly Source[] {
   const hasBegun = ({ machine }: Node): boolean => machine.id === rollout?.surgeFor;
   const isLeader = ({ member }: Node): boolean => member?.manager?.leader === true;
   return pools
+    .toSorted((a, b) => Number(hasDataSurge(b, situation)) - Number(hasDataSurge(a, situation)))
     .flatMap((snapshot) =>
       [...snapshot.outdated]
         .filter((node) => (snapshot.pool.rollout.moveData || hasBegun(node)) && hasGuardedData(node, situation))

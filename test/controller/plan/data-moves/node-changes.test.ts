@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { addressDigestOf } from '../../../../src/model/data/move.ts';
-import { aDesired, START } from '../../../support/planner/builders.ts';
+import { pinToNode } from '../../../../src/model/policy/pinned-node.ts';
+import { STACK_LABEL } from '../../../../src/model/stack.ts';
+import { aDesired, aService, aTask, START } from '../../../support/planner/builders.ts';
 import { aSituation, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
-import { BACKUPS, decide, MINUTE, W1, W2, withDatabase, withMove, withRecord } from '../moves/move-world.ts';
+import { BACKUPS, decide, MINUTE, W1, W2, withDatabase, withMove, withRecord, withSwarm } from '../moves/move-world.ts';
 
 /** Nodes that fail or change around the moves of a rollout, in single decisions. */
 
@@ -52,4 +54,19 @@ it('a destination that is ready but silent holds the rollout after its startup t
   const holdsAt = (minutes: number) =>
     decide(withMachine(aRollout(W1), W2, { engine: null, createdAt: START - minutes * MINUTE })).holds;
   expect([9, 10].map(holdsAt)).toMatchObject([[], [{ reason: 'ReplacementHeld', why: expect.stringContaining(W2) }]]);
+});
+
+it('a pool that exceeds its count is held, although the source of an earlier pool waits for its turn', () => {
+  const declared = { workers: { web: 1, db: 1 }, spec: SPEC };
+  let world = withDatabase(aSituation({ managers: 1, web: 1, db: 2 }, declared, { rollout: SETTLED }), W1);
+  for (const name of ['demo-db-0001', 'demo-db-0002']) {
+    const { constraints, labels } = pinToNode(name);
+    const unsaved = { ...labels, [STACK_LABEL]: 'shop', 'skep.backup': 'none' };
+    world = withSwarm(withMachine(world, name, { localData: [{ kind: 'volume', name }] }), {
+      services: [...world.swarm.services, aService(name, { localData: [name], constraints, labels: unsaved })],
+      tasks: [...world.swarm.tasks, aTask(name, `n-${name}`)],
+    });
+  }
+  const { holds } = decide({ ...world, machines: world.machines.map((machine) => ({ ...machine, ...OUTDATED })) });
+  expect(holds[0]?.why).toContain('pool db already exceeds its count');
 });
