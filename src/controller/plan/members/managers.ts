@@ -218,6 +218,23 @@ function withoutStopAtTwo({ record, desired, swarm }: LiveSituation, retiring: r
 }
 
 /**
+ * The retiring managers, without the last manager that is not `due` to leave at once. A successor that is being terminated,
+ * but is held for its data, would otherwise have the only copy of the swarm's state. One that is held keeps its hold.
+ */
+function withoutLastManager(
+  { record, desired, swarm }: LiveSituation,
+  retiring: readonly Node[],
+  due: readonly Node[],
+): readonly Node[] {
+  const others = swarm.members.filter(
+    ({ id, role }) => role === 'manager' && due.every(({ member }) => member?.id !== id),
+  );
+  return others.length > 1
+    ? retiring
+    : retiring.filter((node) => demotionHoldOf(record.cluster, node, desired.pools[0], swarm) !== null);
+}
+
+/**
  * The steps that promote new or reassigned nodes of the manager pool, to fill vacancies or to replace a retiring manager.
  * All are promoted at once until the cluster is first Ready, and afterwards one at a time, as safety.md 2 allows.
  * @param retiring managers that leave Raft once they have been replaced
@@ -299,10 +316,11 @@ export function planManagerChanges(
   );
   const leavingNow = withoutStopAtTwo(situation, undeclared);
   const dueNow = due.filter((node) => !undeclared.includes(node) || leavingNow.includes(node));
+  const retiringNow = withoutStopAtTwo(situation, withoutLastManager(situation, retiring, due));
   // These corrections are immediate. Demotions caused by the spec may have to wait.
   const demotion = planDemotion(
     situation.record.cluster,
-    retiringHold === null ? [...dueNow, ...withoutStopAtTwo(situation, retiring)] : dueNow,
+    retiringHold === null ? [...dueNow, ...retiringNow] : dueNow,
     pool,
     swarm,
   );

@@ -70,3 +70,12 @@ it('a pool that exceeds its count is held, although the source of an earlier poo
   const { holds } = decide({ ...world, machines: world.machines.map((machine) => ({ ...machine, ...OUTDATED })) });
   expect(holds[0]?.why).toContain('pool db already exceeds its count');
 });
+
+it('an outdated manager is not demoted while its only successor is being terminated', () => {
+  const old = 'demo-managers-0002';
+  const cluster = aSituation({ managers: 2 }, { managers: 1, spec: SPEC }, { rollout: SETTLED });
+  const world = withMachine(withDatabase(cluster, M1), old, OUTDATED);
+  const { steps, holds } = decide(withMachine(world, M1, { leaving: { cause: 'terminating', at: null } }));
+  expect([steps, holds]).toMatchObject([[], [{ reason: 'LocalDataHeld', machine: M1 }]]);
+  expect(decide(world).steps).toMatchObject([{ kind: 'demote', hostname: old }]);
+});
