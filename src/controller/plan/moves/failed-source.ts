@@ -3,6 +3,7 @@ import type { Move } from '../../../model/data/move.ts';
 import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { saveSnapshotStep } from '../../../model/problems/save-snapshot.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -71,7 +72,8 @@ export function failedSourceHold(move: Move, situation: LiveSituation): Hold | n
   const common = { reason: 'DataMissing', what: `start ${service}` } as const;
   const isCanceled = why !== undefined && finalVersion !== undefined && move.awayMs === undefined;
   if (isCanceled && copied && isSourceUnusable(move, situation)) {
-    if (!swarm.services.some(({ name, replicas }) => name === service && replicas)) return null;
+    const view = swarm.services.find(({ name }) => name === service);
+    if (!view?.replicas || pinnedNodeFromConstraints(view) !== from) return null;
     return {
       ...common,
       why: `${from} has failed or is being terminated, and the move to ${to} was canceled: ${why}. The snapshot ${copied.id} in the backup repository ${writes}`,

@@ -79,3 +79,12 @@ it('an outdated manager is not demoted while its only successor is being termina
   expect([steps, holds]).toMatchObject([[], [{ reason: 'LocalDataHeld', machine: M1 }]]);
   expect(decide(world).steps).toMatchObject([{ kind: 'demote', hostname: old }]);
 });
+
+it('a canceled move whose source has failed holds its service only until that is restored elsewhere', () => {
+  const canceled = { phase: 'over', why: 'aborted', replicas: 2, stoppedAt: START, finalVersion: 1 } as const;
+  const isHeld = (dataNode: string) => {
+    const world = withMove(aRollout(dataNode), { ...canceled, copied: { id: 'final', bytes: 1 } });
+    return decide(withMember(world, W1, { state: 'down' })).holds.some(({ why }) => why.includes('snapshot final'));
+  };
+  expect([W1, W2].map(isHeld)).toEqual([true, false]);
+});
