@@ -5,8 +5,9 @@ import { type Advice, commandStep, prefixed, safestFirst } from '../../../model/
 import { isOutdated } from '../../../model/machine-hash.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { reachableNode } from '../backups/data-nodes.ts';
 import { nodeNamed } from '../data/users.ts';
-import { acceptsTasks } from '../drains/placement.ts';
+import { acceptsTasks, isJob } from '../drains/placement.ts';
 import { hostnameOfService, type Movable, servicesSharingVolumes, volatileReasonAmong } from '../moves/may-move.ts';
 import { checkMove } from '../moves/moves.ts';
 import { holdLabelOf, isAvailable, type Node } from '../nodes.ts';
@@ -40,8 +41,26 @@ export function moveAdvice(node: Node, held: readonly string[], situation: LiveS
     safestFirst(...leftovers.slice(0, MAX_LISTED_MOVES).flatMap((one) => one.steps)).map((step) => [step.text, step]),
   );
   const explained = leftovers.map(({ obstacle }) => obstacle);
-  const unused = unusedMoveAdvice(node, situation);
-  return [...steps.values(), ...(unused.length > 0 ? unused : adviceToMove(node, held, explained, situation))];
+  const emptied = [...lostDestinationAdvice(node, situation), ...unusedMoveAdvice(node, situation)];
+  return [...steps.values(), ...(emptied.length > 0 ? emptied : adviceToMove(node, held, explained, situation))];
+}
+
+/** The step for a node that has only the files of moves, if the destination of one of those has failed. */
+function lostDestinationAdvice(node: Node, situation: LiveSituation): readonly Advice[] {
+  const { copies, swarm, record } = situation;
+  const moved = copies.filter(({ disk, mark }) => mark === 'emptied' && disk?.node === node.member?.hostname);
+  const service = swarm.services.find((user) => {
+    const pin =
+      !isJob(user) && moved.some(({ source }) => user.localData.includes(source)) && hostnameOfService(user, swarm);
+    return pin && reachableNode(pin, situation) === null;
+  });
+  if (!service || dataToMoveOn(node, situation).length > 0) return [];
+  return [
+    commandStep(
+      `this node stays until ${service.name} has its data again. See `,
+      SKEP.explain(record.cluster, service.name),
+    ),
+  ];
 }
 
 /** The steps for a node that has only the files of moves, if no service is left to verify one of those. */

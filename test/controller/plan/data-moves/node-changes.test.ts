@@ -1,10 +1,23 @@
 import { describe, expect, it } from 'vitest';
+import { SKEP } from '../../../../src/model/commands.ts';
 import { addressDigestOf } from '../../../../src/model/data/move.ts';
+import { packCopies } from '../../../../src/model/data/volumes.ts';
 import { pinToNode } from '../../../../src/model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../../src/model/stack.ts';
 import { aDesired, aService, aTask, START } from '../../../support/planner/builders.ts';
 import { aSituation, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
-import { BACKUPS, decide, MINUTE, W1, W2, withDatabase, withMove, withRecord, withSwarm } from '../moves/move-world.ts';
+import {
+  BACKUPS,
+  decide,
+  MINUTE,
+  VOLUME,
+  W1,
+  W2,
+  withDatabase,
+  withMove,
+  withRecord,
+  withSwarm,
+} from '../moves/move-world.ts';
 
 /** Nodes that fail or change around the moves of a rollout, in single decisions. */
 
@@ -87,4 +100,14 @@ it('a canceled move whose source has failed holds its service only until that is
     return decide(withMember(world, W1, { state: 'down' })).holds.some(({ why }) => why.includes('snapshot final'));
   };
   expect([W1, W2].map(isHeld)).toEqual([true, false]);
+});
+
+it('the source of a verified move points to its service while the destination is down', () => {
+  const data = packCopies([
+    { source: 'rows', users: ['shop_db'], disk: { node: W1 }, mark: 'emptied' },
+    { source: 'rows', users: ['shop_db'], disk: { node: W2 } },
+  ]);
+  const world = withMachine(withRecord(aRollout(W2), { data }), W1, { localData: [VOLUME] });
+  const { holds } = decide(withMachine(withMember(world, W2, { state: 'down' }), W2, { engine: null }));
+  expect(holds.find(({ machine }) => machine === W1)?.nextSteps?.[0]?.command).toBe(SKEP.explain('demo', 'shop_db'));
 });
