@@ -1,6 +1,6 @@
 import type { BackupsRecord } from '../../model/data/backups.ts';
 import { legacyFieldsOf, needsLegacyFields } from '../../model/data/legacy-volumes.ts';
-import { addressDigestOf, lastRequestOf, movesDuringRollout } from '../../model/data/move.ts';
+import { addressDigestOf, lastRequestOf } from '../../model/data/move.ts';
 import { pendingRequests } from '../../model/data/requests.ts';
 import { packCopies, type VolumeCopy } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
@@ -142,7 +142,7 @@ const confirmableDigestsOf = (
     : new Set([
         ...(shared.held ?? []).map(({ digest }) => digest),
         ...keptDisks.map(deletionDigestOf),
-        ...movesDuringRollout(record).map(addressDigestOf),
+        ...(record.rollout?.moves ?? []).map(addressDigestOf),
       ]);
 
 export const ACCEPTED = 'the cluster spec was accepted';

@@ -87,7 +87,7 @@ export const rolloutMoveSchema = z.object({
   /** Node hostnames. */
   from: z.string(),
   to: z.string(),
-  /** The machine hash of the pool at that time. */
+  /** The machine hash of the pool at that time. Empty for an operator's move, which only the hold for the address needs. */
   hash: z.string(),
   /** When the attempt started, and the last `skep retry --rollout` before it or 0, in ms since the epoch. */
   at: z.number(),
@@ -115,16 +115,6 @@ export type MoveOrder =
 /** The digest with which an operator confirms that clients no longer use the address of a rollout's source. */
 export const addressDigestOf = ({ from }: Pick<RolloutMove, 'from'>): string =>
   sha256(`address of ${from}`).slice(0, 12);
-
-/** The rollout's attempts, and then the last move if an operator has requested it. Empty without a rollout. */
-export function movesDuringRollout(record: {
-  readonly rollout: { readonly moves?: readonly RolloutMove[] } | null;
-  readonly backups?: { readonly move?: Move };
-}): readonly Pick<RolloutMove, 'volumes' | 'from' | 'to' | 'why'>[] {
-  const { rollout, backups: { move } = {} } = record;
-  const isManual = rollout && move && !move.rollout;
-  return [...(rollout?.moves ?? []), ...(isManual ? [{ ...move, volumes: move.sources }] : [])];
-}
 
 export const DOWNTIME_PHASES: readonly Move['phase'][] = ['stop', 'last-copy', 'last-bring', 'start'];
 
