@@ -97,6 +97,10 @@ export function dataNodeOf(service: ServiceView, entry: ServiceBackupRecord, sit
   return entry.halfSwappedOn ?? pinnedDataNodeOf(service, situation) ?? running ?? backupNode ?? null;
 }
 
+/** The node on which the service last had its data, according to its backups. One that awaits a restore has no pin to tell. */
+export const lastDataNodeOf = ({ swappedIn, movedTo, good }: Partial<ServiceBackupRecord> = {}): string | undefined =>
+  swappedIn?.node ?? movedTo ?? good?.node;
+
 /** As `pinOf`. A service that follows a move is pinned to no node during the downtime, while its data is on the source. */
 function pinnedDataNodeOf(service: ServiceView, { record }: LiveSituation): string | null {
   const pin = pinOf(service);

@@ -22,7 +22,7 @@ import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts'
 import { acceptsTasks, isJob } from '../drains/placement.ts';
 import { servicesSharingVolumes } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
-import { pinOf, reachableNode, runningOn } from './data-nodes.ts';
+import { lastDataNodeOf, pinOf, reachableNode, runningOn } from './data-nodes.ts';
 import { backupMethodOf } from './method.ts';
 
 /**
@@ -52,11 +52,7 @@ export function servicesToStop(
   const others = isReturn
     ? situation.copies.filter(({ source, disk }) => disk?.node === target && !replaced.includes(source))
     : [];
-  // An interrupted restore has left its sharers waiting, although their other volumes are intact.
-  const present =
-    !isReturn && isOnlyInterrupted(service, target, situation)
-      ? situation.copies.filter(({ disk, mark }) => disk?.node === target && mark === undefined)
-      : others.filter(isCurrent);
+  const isRepeated = !isReturn && isOnlyInterrupted(service, target, situation);
   const filledSources = isReturn ? replaced : filledSourcesOf(service, swarm.services);
   const remoteSources = remoteSourcesOf(service, replaced);
   const affectedNodes = [target, ...locationsOf(service, swarm)];
@@ -105,6 +101,13 @@ export function servicesToStop(
     const [location = null] = locations;
     // Only a service with backups of its own can wait for a source that this restore leaves as it is.
     const providedSources = isRestoredService || backupMethodOf(candidate) === null ? replaced : filledSources;
+    // An interrupted restore has left its sharers waiting, although their other volumes are intact. The copies alone do not
+    // prove that: a restore also records the volumes that its service mounts, and that it leaves empty.
+    const entry = record.backups?.services[candidate.name];
+    const present =
+      isRepeated && (!entry || lastDataNodeOf(entry) === target)
+        ? situation.copies.filter(({ disk, mark }) => disk?.node === target && mark === undefined)
+        : others.filter(isCurrent);
     const otherSources = ownSourcesOf(candidate).filter(
       (source) => !providedSources.includes(source) && !present.some((copy) => copy.source === source),
     );

@@ -77,6 +77,15 @@ describe('an interrupted restore', () => {
     await shop.type(SKEP.restore('demo', 'shop_db'));
     expect(shop.running()).toEqual(['shop_db']);
   });
+
+  it('does not start a sharer that was already waiting for a volume, which the database mounts too', async () => {
+    const shop = await aWorker({ db: { ...db, volumes: [...db.volumes, mount('uploads', '/import')] }, web });
+    await shop.loseDestination();
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    await shop.failSwapOf(SKEP.restore('demo', 'shop_db'));
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    expect(shop.running()).toEqual(['shop_db']);
+  });
 });
 
 describe('a restore of only some volumes of a move', () => {
