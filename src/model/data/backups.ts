@@ -106,6 +106,7 @@ const serviceSchema = z.object({
       mark: z.string(),
       from: z.number(),
       node: optional(z.string()),
+      /** Empty if there is nothing that an undo may swap back. */
       replaced: optional(ids),
       /** The last good backup of the replaced data, and its `notRestored`. An undo brings them back. */
       good: optional(recordedSnapshotSchema),

@@ -1,29 +1,28 @@
 import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../../../model/data/backups.ts';
-import type { DataResult } from '../../../model/data/data-work.ts';
 import { isReturn, type RestoreOperation } from '../../../model/data/operation.ts';
-import { parseReplacedVolume } from '../../../model/data/replaced-data.ts';
-import { filledSourcesOf } from '../../../model/data/sources.ts';
+import { filledSourcesOf, replacedSourcesOf, without } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE } from '../../../model/policy/pinned-node.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
+import { lastDataNodeOf } from './data-nodes.ts';
+import { serviceNamed } from './transition.ts';
 
 /** What the swap of a restore changes in the backup records of the services whose data it replaces. */
 
 /**
  * The service's entry after a successful swap. What is known about the replaced data moves to `aside`, for an undo, and
  * the backups of the incoming data become the baseline.
+ * @param replaced the volumes and directories that an undo may swap back
  */
 export function afterSwap(
   previous: ServiceBackupRecord,
   operation: RestoreOperation,
-  result: DataResult,
+  replaced: readonly string[],
   now: number,
 ): ServiceBackupRecord {
   const { notRestored } = previous;
-  const { from, node } = operation;
-  // A repeated return completes the swap of the first one, under that mark.
-  const { mark } = (isReturn(operation.swap) && parseReplacedVolume(result.replaced?.[0] ?? '')) || operation;
-  const location = operation.swap.kind === 'swap' && { node, replaced: result.replaced ?? [] };
+  const { from, node, mark } = operation;
+  const location = operation.swap.kind === 'swap' && { node, replaced };
   const replacedBackup = lastGoodOf(previous);
   const incoming = incomingBackupsOf(previous, operation);
   return {
@@ -41,6 +40,29 @@ export function afterSwap(
     ...(incoming?.notRestored && { notRestored: incoming.notRestored }),
     ...(incoming?.shrunk && { shrunk: incoming.shrunk }),
   };
+}
+
+/**
+ * Whether an undo would give each service all the data that it had. An undo swaps every volume of the operation back, also
+ * one that was empty, but stops only the users of its own service's volumes, and then starts them all.
+ * - A return qualifies only if it is like a restore in place: all its services were on the node, and it has no other volumes.
+ * - A restore does unless its service was waiting for some of its volumes, while another service had the rest on the node.
+ */
+export function mayBeUndone(
+  { service: name, node, swap, sources, stopped }: RestoreOperation,
+  { record, swarm }: LiveSituation,
+): boolean {
+  const entries = record.backups?.services ?? {};
+  if (isReturn(swap)) {
+    const service = entries[name] && serviceNamed(name, swarm);
+    const ownSources = service ? replacedSourcesOf(service, swarm.services) : [];
+    const wereAllHere = Object.values(stopped).every(({ home }) => (home ?? node) === node);
+    return wereAllHere && without(sources, ownSources).length === 0;
+  }
+  const wasWaiting = (one: string): boolean => stopped[one]?.home === AWAITING_RESTORE;
+  const wasHere = (one: string): boolean =>
+    (wasWaiting(one) ? lastDataNodeOf(entries[one]) : stopped[one]?.home) === node;
+  return sources.length === 1 || !wasWaiting(name) || wasHere(name) || !Object.keys(stopped).some(wasHere);
 }
 
 /**

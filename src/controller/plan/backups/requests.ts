@@ -232,7 +232,9 @@ function undo(
   if (halfSwappedOn !== undefined)
     return refuse(`the last restore of ${service.name} did not complete. Restore it again`);
   if (aside.replaced?.length === 0)
-    return refuse(`the last restore of ${service.name} replaced no data on ${aside.node}`);
+    return refuse(
+      `the last restore of ${service.name} replaced no data on ${aside.node} that an undo can swap back. To list any replaced data, run ${SKEP.listReplaced(situation.record.cluster)}`,
+    );
   const currentNode = restoreTarget(service, null, situation);
   const pin = pinOf(service);
   if (aside.node !== undefined && pin !== null && pin !== aside.node)

@@ -2,14 +2,13 @@ import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isReturn, isUpgrade, type RestoreOperation } from '../../../model/data/operation.ts';
-import { parseReplacedVolume } from '../../../model/data/replaced-data.ts';
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { describeProblem } from '../../../model/problem.ts';
 import type { Step } from '../../../model/step.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
-import { afterSwap } from './after-swap.ts';
+import { afterSwap, mayBeUndone } from './after-swap.ts';
 import { reachableNode } from './data-nodes.ts';
 import { describeSkippedErrors, withDumpErrors } from './dump-errors.ts';
 import { servicesToStop, sharersToStop } from './restore-group.ts';
@@ -201,21 +200,16 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
     return situation.now < retryAt ? { steps } : { next: withoutRetry, work: operation.swap, steps };
   if (result === null) return { steps };
   if (result.problem === null) {
-    const swapped = afterSwap(entry, operation, result, situation.now);
-    const { aside: _, ...withoutUndo } = swapped;
-    // A repeated return completes the first one, whose journal only an undo of that service would find.
-    const { service = operation.service } = parseReplacedVolume(result.replaced?.[0] ?? '') ?? {};
-    const hasUndo =
-      (service === operation.service || !isReturn(operation.swap)) && mayBeUndone(operation, situation.swarm);
+    const { replaced = [] } = result;
+    const hasUndo = replaced.length === 0 || mayBeUndone(operation, situation);
     const noUndo =
       !hasUndo &&
-      result.replaced?.length &&
-      `--undo cannot reverse this return, because other services use its volumes. The replaced data is in ${result.replaced.join(', ')}.`;
+      `--undo cannot reverse this, because skep cannot tell that every service would get all its data back. The replaced data is in ${replaced.join(', ')}.`;
     const caveat = [operation.caveat, result.caveat, noUndo || describeLostUndo(entry, operation)]
       .filter(Boolean)
       .join(' ');
     const next = { ...enter(operation, 'start', input), data: 'new', ...(caveat && { caveat }) } as const;
-    return { next, work: null, entry: hasUndo ? swapped : withoutUndo };
+    return { next, work: null, entry: afterSwap(entry, operation, hasUndo ? replaced : [], situation.now) };
   }
   const sharers = sharersToStop(result.sharedWith ?? [], operation.stopped, situation.swarm);
   if (Object.keys(sharers).length > 0)
@@ -243,19 +237,6 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
   const isHalfSwapped = data === 'unknown' && Object.keys(operation.stopped).length > 0;
   const failed = fail({ ...operation, data }, result.problem, input);
   return isHalfSwapped ? { ...failed, entry: { ...entry, halfSwappedOn: operation.node } } : failed;
-}
-
-/**
- * Whether an undo would swap only volumes that a restore of its service replaces. It swaps all volumes of a return back,
- * but neither stops the users of the others nor knows that those had data. Nor does it know that a service was waiting for
- * a volume beside one that ran on the node.
- */
-function mayBeUndone({ service: name, node, swap, sources, stopped }: RestoreOperation, swarm: SwarmView): boolean {
-  const service = serviceNamed(name, swarm);
-  if (!service || !isReturn(swap)) return true;
-  const pins = Object.values(stopped).map(({ home }) => home);
-  const wasPartlyRestored = pins.includes(node) && pins.includes(AWAITING_RESTORE);
-  return !wasPartlyRestored && without(sources, replacedSourcesOf(service, swarm.services)).length === 0;
 }
 
 /** The failure of a return's swap that skep cannot observe at the downtime limit, unless it works on the current data. */

@@ -974,19 +974,17 @@ describe('skep restore --undo --to', () => {
     await shop.wait(60_000);
   }
 
-  it('is advised before the older backup after an unseen swap, and can be undone once it was repeated', async () => {
+  it('is advised before the older backup after an unseen swap, and names the replaced data once it was repeated', async () => {
     const shop = await afterSwitch();
     await shop.destroy();
     await shop.untilDown();
     await shop.type(SKEP.restoreLostNode('demo', shop.to));
-    const restored = Object.keys(shop.writesOn(shop.from));
     await swapUnseen(shop);
     expect
       .soft(problemsOf(shop.status()).find(({ reason }) => reason === 'AwaitingRestore')?.nextSteps)
       .toMatchObject([{ command: shop.back }, { command: SKEP.restore('demo', 'shop_db'), losesData: true }]);
     await shop.type(shop.back);
-    await shop.type(SKEP.undoRestore('demo', 'shop_db'));
-    expect(Object.keys(shop.writesOn(shop.from))).toEqual(expect.arrayContaining(restored));
+    expect(said(shop.cli).replace(/\s+/g, ' ')).toMatch(/--undo cannot reverse this.* is in skep-replaced-shop_db/);
   });
 
   it('does not succeed once the files that an unseen swap had placed were replaced and removed', async () => {

@@ -105,14 +105,19 @@ describe('a restore of only some volumes of a move', () => {
     expect(shop.status().notices?.find(({ kind }) => kind === 'MoveDiverged')?.subject?.name).toBe('shop_db');
   });
 
-  it('is not brought back by the undo of a return, which would empty the others', async () => {
-    const worker = app('uploads', labelled(FILES));
-    const shop = await aWorker({ worker, web: { ...worker, volumes: [mount('uploads'), mount('assets', '/assets')] } });
-    const source = await shop.loseDestination();
-    await shop.type(SKEP.restore('demo', 'shop_worker'));
-    await shop.type(SKEP.returnToSource('demo', 'shop_web', source));
-    expect(await shop.run(SKEP.undoRestore('demo', 'shop_web'))).toBe(2);
-  });
+  it.each(['a return', 'a repeated return', 'a restore'])(
+    'is not brought back by the undo of %s, which would empty the others',
+    async (operation) => {
+      const worker = app('uploads', labelled(FILES));
+      const volumes = [mount('uploads'), mount('assets', '/assets')];
+      const shop = await aWorker({ worker, web: { ...worker, volumes } });
+      const back = SKEP.returnToSource('demo', 'shop_web', await shop.loseDestination());
+      await shop.type(SKEP.restore('demo', 'shop_worker'));
+      if (operation === 'a repeated return') await shop.failSwapOf(back);
+      await shop.type(operation === 'a restore' ? SKEP.restore('demo', 'shop_web') : back);
+      expect(await shop.run(SKEP.undoRestore('demo', 'shop_web'))).toBe(1);
+    },
+  );
 });
 
 describe('a return that completes the unseen swap of another service', () => {
@@ -122,6 +127,6 @@ describe('a return that completes the unseen swap of another service', () => {
     await shop.type(SKEP.restore('demo', 'shop_web'));
     await shop.failSwapOf(SKEP.returnToSource('demo', 'shop_web', source));
     await shop.type(SKEP.returnToSource('demo', 'shop_worker', source));
-    expect(await shop.run(SKEP.undoRestore('demo', 'shop_worker'))).toBe(2);
+    expect(await shop.run(SKEP.undoRestore('demo', 'shop_worker'))).toBe(1);
   });
 });

@@ -93,7 +93,7 @@ describe('a return that names the database', () => {
     await shop.destroy();
     await shop.type(SKEP.restore('demo', 'shop_db'));
     await shop.type(shop.back('shop_db'));
-    expect(await shop.run(SKEP.undoRestore('demo', 'shop_db'))).toBe(2);
+    expect(await shop.run(SKEP.undoRestore('demo', 'shop_db'))).toBe(1);
   });
 
   it('says to revert the major upgrade of another database of the move', async () => {

@@ -68,7 +68,7 @@ describe('a return of a service that shares a volume with a database', () => {
     await shop.destroy();
     await shop.type(SKEP.restoreLostNode('demo', shop.to));
     await shop.type(shop.back('shop_web'));
-    expect(await shop.run(SKEP.undoRestore('demo', 'shop_web'))).toBe(2);
+    expect(await shop.run(SKEP.undoRestore('demo', 'shop_web'))).toBe(1);
     expect(shop.text().split('returned shop_web').at(-1)).toContain('The replaced data is in skep-replaced-shop_web');
   });
 
