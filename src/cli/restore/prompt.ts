@@ -224,7 +224,7 @@ export function returnSteps({ metadata, status }: StatusFile, service: string, s
     `Stop ${group}, swap in those files, and restart on ${node}. Clients are disconnected${fencing}`,
     `${service} loses all changes made after ${time}${others.length > 0 ? `, also in the volumes of ${others.join(', ')}` : ''}. Its current data is kept, if its node still exists${source.isDiverged ? `. Note that ${describeDivergence(service, source)}` : ''}`,
     ...(undoImage !== undefined && Date.parse(replacedAt) > until
-      ? ['Run the major version that wrote those files again. Revert the compose file too']
+      ? [`Run ${undoImage} again, as before the last major upgrade. Revert the compose file too`]
       : []),
     ...(way && way !== 'files' ? [REPLICA_WARNING] : []),
   ];

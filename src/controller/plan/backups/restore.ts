@@ -129,20 +129,19 @@ function describeWaiting(stopped: RestoreOperation['stopped']): string | undefin
 }
 
 /**
- * A warning for each database that a return leaves on a later major version than its files. An operation changes the image
- * of only its own service, and a restore since the upgrade has replaced the record of the old version.
+ * A warning for each database that a return may leave on a later major version than its files. An operation changes the
+ * image of only its own service, and the record has only the last upgrade, even a failed one, and its old version.
  */
 const describeUpgraded = (
-  { service, upgrade, from }: RestoreOperation,
+  { from }: RestoreOperation,
   stopped: readonly string[],
   { record }: LiveSituation,
 ): readonly string[] =>
-  stopped.flatMap((name) => {
-    const { upgraded } = record.backups?.services[name] ?? {};
-    return upgraded?.hasSucceeded && upgraded.at > from && !(upgrade && name === service)
-      ? `The files are from before the major upgrade of ${name}. Unless it runs the old version, revert its image in the compose file, and confirm that with --as-is.`
-      : [];
-  });
+  stopped.flatMap((name) =>
+    (record.backups?.services[name]?.upgraded?.at ?? 0) > from
+      ? `The files are from before the major upgrade of ${name}. Unless it now runs the version that wrote them, revert its image in the compose file, and confirm that with --as-is.`
+      : [],
+  );
 
 /**
  * The `stop` phase: stops every service that uses the data, and starts the swap once all have stopped. Fails the

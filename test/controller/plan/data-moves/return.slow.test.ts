@@ -120,6 +120,18 @@ describe('a return', () => {
     await shop.until(() => isOn(shop.from) && shop.status().jobs?.[0]?.state === 'Done');
   });
 
+  it('says to revert the earlier of two major upgrades', async () => {
+    const shop = await afterSwitch({ db: { ...db, image: 'postgres:15' } });
+    for (const major of [16, 17]) {
+      shop.commit('second', {}, { health: { unhealthyAfter: '30m' } }, { db: { ...db, image: `postgres:${major}` } });
+      await shop.until(() => shop.status().stacks?.[0]?.change);
+      await shop.type(SKEP.confirmUpgrade('demo', shop.status().stacks?.[0]?.change ?? ''));
+      await shop.until(() => shop.status().backups?.[0]?.upgrade?.message.includes(`to PostgreSQL ${major},`));
+    }
+    await shop.type(shop.back('shop_db'));
+    expect(shop.text()).toContain('from before the major upgrade of shop_db');
+  });
+
   it('says to revert a major upgrade whose old version a restore has made skep forget', async () => {
     const shop = await afterSwitch({ db: { ...db, image: 'postgres:16' } });
     await shop.upgradeTo({ db });
