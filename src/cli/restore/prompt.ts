@@ -1,5 +1,6 @@
 import { formatByteSize } from '../../model/bytes.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
+import { isBackedUpByAny } from '../../model/data/data-users.ts';
 import { latestSourceOf, type MoveSource } from '../../model/data/move-source.ts';
 import { isBind } from '../../model/data/volumes.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
@@ -180,6 +181,20 @@ function describeSourceFiles(cluster: string, service: string, source: MoveSourc
   if (backupAt !== undefined && isBackupLater(backupAt, source)) return `${files}, so this backup is newer`;
   const comparison = backupAt === undefined ? '' : `, so they are newer than this backup`;
   return `${files}${comparison}. To lose fewer writes, answer no and run: ${command}`;
+}
+
+/** Warns of the volumes that moved with the service and that no backup has, while the source of that move has their files. */
+export function unsavedFilesSteps(status: ClusterStatus, { backup, to }: PlannedRestore): readonly string[] {
+  const source = latestSourceOf(backup.service, moveSourcesIn(status.volumes));
+  const volumes = (status.volumes ?? []).flatMap(({ name, node, moveSource }) =>
+    node === source?.node && moveSource?.services.includes(backup.service) ? name : [],
+  );
+  const unsaved = volumes.filter((name) => !isBackedUpByAny(observedServices(status), name));
+  if (!source || unsaved.length === 0) return [];
+  const advice = to === source.node ? '' : `. To restore next to those files, answer no and use --to ${source.node}`;
+  return [
+    `Do not restore ${unsaved.join(', ')}, which no backup has: services may start without the files that the move left on ${source.node}${advice}`,
+  ];
 }
 
 /** Adds the services that share a volume which the status omits, such as a discardable one. A return includes those volumes. */

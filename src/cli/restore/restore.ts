@@ -23,6 +23,7 @@ import {
   restoreSteps,
   returnSteps,
   undoSteps,
+  unsavedFilesSteps,
 } from './prompt.ts';
 
 interface Proposal {
@@ -142,6 +143,7 @@ async function proposeRestores(
       ...(move ? [`Do not restore ${move.services.join(', ')}: ${move.reason}`] : []),
       ...leftAsIsSteps(left),
       ...planned.flatMap(({ backup, snapshot }) => moveSourceSteps(file, backup.service, snapshot.at)),
+      ...new Set(planned.flatMap((restore) => unsavedFilesSteps(file.status, restore))),
     ],
     jobs: left.jobs,
     requests: planned.map(({ backup, snapshot, mounts, to }) => ({

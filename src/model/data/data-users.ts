@@ -199,6 +199,9 @@ export const backsUp = ({ backup, database, sources }: DataUser, source: string)
   sources.includes(source) &&
   (backup === 'files' || (database?.location?.source ?? source) === source);
 
+export const isBackedUpByAny = (services: readonly Parameters<typeof userOf>[0][], source: string): boolean =>
+  services.some((service) => backsUp(userOf(service), source));
+
 /**
  * What the server writes to its data directory. Null if it is no server.
  * @param env the variables of its image, if a node has reported them

@@ -1,6 +1,6 @@
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { isDiskMissing } from '../../../model/data/data-disks.ts';
-import { backsUp, userOf } from '../../../model/data/data-users.ts';
+import { isBackedUpByAny } from '../../../model/data/data-users.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
 import { defaultSnapshot, isRestorable, type Snapshot, volumesOf } from '../../../model/data/snapshot.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
@@ -296,7 +296,7 @@ export function interruptedRestoreOf(
 const mayBeHalfReturned = ({ localData }: ServiceView, { swarm, copies }: LiveSituation): boolean =>
   copiesOfSources(copies, localData).some(
     ({ source, mark, unverified }) =>
-      mark === undefined && unverified !== undefined && !swarm.services.some((user) => backsUp(userOf(user), source)),
+      mark === undefined && unverified !== undefined && !isBackedUpByAny(swarm.services, source),
   );
 
 /** Whether the service would join its sharers on a volume that a move has emptied, and that a return or a restore can fill. */
@@ -306,7 +306,7 @@ function lacksMovedData(service: ServiceView, { swarm, copies }: LiveSituation):
     ({ source, disk, mark, unverified }) =>
       mark === 'emptied' &&
       nodes.includes(disk?.node ?? '') &&
-      (unverified !== undefined || swarm.services.some((user) => backsUp(userOf(user), source))),
+      (unverified !== undefined || isBackedUpByAny(swarm.services, source)),
   );
 }
 

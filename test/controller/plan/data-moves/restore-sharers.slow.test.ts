@@ -27,6 +27,7 @@ async function aWorker(services: object, count = 1) {
   }
   return {
     ...{ ...shop, run, type, wait },
+    text: () => said(cli).replace(/\s+/g, ' '),
     running: () => shop.status().services?.flatMap(({ name, running }) => (running > 0 ? name : [])),
     /** Returns the source. */
     async loseDestination() {
@@ -103,6 +104,24 @@ describe('a restore of only some volumes of a move', () => {
     await shop.type(SKEP.move('demo', 'shop_db', shop.first.find((id) => id.includes('web') && id !== from) ?? ''));
     await shop.type(SKEP.restore('demo', 'shop_db'));
     expect(shop.status().notices?.find(({ kind }) => kind === 'MoveDiverged')?.subject?.name).toBe('shop_db');
+  });
+
+  it('goes to the source by default, where a service without backups waits for its files', async () => {
+    const shop = await aWorker({ db, web: { ...web, ...labelled({ ...HOME, 'skep.backup': 'none' }) } }, 3);
+    const first = shop.status().backups?.[0]?.node;
+    const [lost = '', source = ''] = shop.first.filter((id) => id.includes('web') && id !== first);
+    for (const node of [source, lost]) {
+      await shop.type(SKEP.move('demo', 'shop_db', node));
+      await shop.wait(3 * 60_000);
+    }
+    await shop.sim.acts.removeMachine(shop.sim.cluster, lost as MachineId);
+    await shop.wait(60_000);
+    await shop.type(SKEP.restoreLostNode('demo', lost));
+    await shop.wait(10_000);
+    expect.soft(shop.text()).toContain('Do not restore shop_uploads, which no backup has');
+    expect.soft(shop.running()).toEqual(['shop_db']);
+    await shop.type(SKEP.returnToSource('demo', 'shop_web', source));
+    expect(shop.running()).toHaveLength(2);
   });
 
   it.each(['a return', 'a repeated return', 'a restore'])(
