@@ -183,15 +183,23 @@ function describeSourceFiles(cluster: string, service: string, source: MoveSourc
   return `${files}${comparison}. To lose fewer writes, answer no and run: ${command}`;
 }
 
-/** Warns of the volumes that moved with the service and that no backup has, while the source of that move has their files. */
+/**
+ * Warns of the volumes that moved with the service and that no backup has, while the source of that move has their files.
+ * One that is still in use on another node has later files there, so the source is then no better target.
+ */
 export function unsavedFilesSteps(status: ClusterStatus, { backup, to }: PlannedRestore): readonly string[] {
   const source = latestSourceOf(backup.service, moveSourcesIn(status.volumes));
   const volumes = (status.volumes ?? []).flatMap(({ name, node, moveSource }) =>
     node === source?.node && moveSource?.services.includes(backup.service) ? name : [],
   );
-  const unsaved = volumes.filter((name) => !isBackedUpByAny(observedServices(status), name));
+  const inUse = (status.volumes ?? []).filter(({ state, node }) => state === 'Bound' && node !== source?.node);
+  const nodeUsing = (volume: string) => inUse.find(({ name }) => name === volume)?.node;
+  const unsaved = volumes.filter((name) => !isBackedUpByAny(observedServices(status), name) && nodeUsing(name) !== to);
   if (!source || unsaved.length === 0) return [];
-  const advice = to === source.node ? '' : `. To restore next to those files, answer no and use --to ${source.node}`;
+  const advice =
+    to === source.node || unsaved.some(nodeUsing)
+      ? ''
+      : `. To restore next to those files, answer no and use --to ${source.node}`;
   return [
     `Do not restore ${unsaved.join(', ')}, which no backup has: services may start without the files that the move left on ${source.node}${advice}`,
   ];

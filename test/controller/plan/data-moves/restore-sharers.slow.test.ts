@@ -124,6 +124,15 @@ describe('a restore of only some volumes of a move', () => {
     expect(shop.running()).toHaveLength(2);
   });
 
+  it('is not sent to the source while the destination has the files without backups', async () => {
+    const shop = await aWorker({ db, web: { ...web, ...labelled({ ...HOME, 'skep.backup': 'none' }) } });
+    shop.commit('second');
+    await shop.untilPhase('over');
+    await shop.type(`${SKEP.restore('demo', 'shop_db')} --no-wait`);
+    expect(shop.text()).toContain('Leave the files that the move of shop_db set aside');
+    expect(shop.text()).not.toContain('which no backup has');
+  });
+
   it.each(['a return', 'a repeated return', 'a restore'])(
     'is not brought back by the undo of %s, which would empty the others',
     async (operation) => {
