@@ -8,6 +8,7 @@ import {
   ownSourcesOf,
   remoteSourcesOf,
   sourcesOf,
+  without,
 } from '../../../model/data/sources.ts';
 import { isCurrent } from '../../../model/data/volumes.ts';
 import {
@@ -108,9 +109,12 @@ export function servicesToStop(
       isRepeated && (!entry || lastDataNodeOf(entry) === target)
         ? situation.copies.filter(({ disk, mark }) => disk?.node === target && mark === undefined)
         : others.filter(isCurrent);
-    const otherSources = ownSourcesOf(candidate).filter(
-      (source) => !providedSources.includes(source) && !present.some((copy) => copy.source === source),
-    );
+    const availableSources = [
+      ...providedSources,
+      ...present.map(({ source }) => source),
+      ...(isAwaiting && !isReturn ? sourcesFilledOn(target, situation) : []),
+    ];
+    const otherSources = without(ownSourcesOf(candidate), availableSources);
     const leavesData = otherSources.length > 0 && location !== null && !locations.includes(target);
     if (leavesData && !isAwaiting && reachableNode(location, situation)) {
       const left = otherSources.join(', ');
@@ -135,6 +139,14 @@ export function servicesToStop(
   }
   return ok(stopped);
 }
+
+/** The sources that have their data on the node, because a service whose backups cover them already runs there. */
+const sourcesFilledOn = (node: string, { record, swarm }: LiveSituation): readonly string[] =>
+  swarm.services.flatMap((service) => {
+    const entry = record.backups?.services[service.name];
+    const hasData = entry && !entry.notRestored && lastDataNodeOf(entry) === node;
+    return hasData && pinnedNodeFromConstraints(service) === node ? filledSourcesOf(service, swarm.services) : [];
+  });
 
 /** Whether a restore of the service was interrupted on this node, and none of another service that shares volumes with it. */
 const isOnlyInterrupted = (service: ServiceView, node: string, { record, swarm }: LiveSituation): boolean =>
