@@ -47,7 +47,7 @@ const serviceSchema = z.object({
   swappedAt: optional(z.number()),
   /** The backup of the data that was swapped in then. It takes the place of `good`: see `lastGoodOf`. */
   swappedIn: optional(recordedSnapshotSchema),
-  /** The node to which a move took the data. Omitted once a good backup has followed. */
+  /** The node to which a move, a return or another service's restore took the data. Omitted once a good backup has followed. */
   movedTo: optional(z.string()),
   /** Why the last attempt failed, and how many failed in a row. */
   failed: optional(z.object({ at: z.number(), why: z.string(), count: z.int(), isRepositoryFull: flag })),

@@ -27,6 +27,7 @@ export function afterSwap(
   const incoming = incomingBackupsOf(previous, operation);
   return {
     ...withOtherData(previous, now),
+    ...(isReturn(operation.swap) && newLocationOf(operation.service, previous, operation)),
     aside: {
       mark,
       from,
@@ -112,5 +113,15 @@ export function withSharedSwap(
   // The service that a return names may have no entry in which to record the mixed data.
   if (data === 'unknown' && !services[operation.service]) return { ...entry, halfSwappedOn: node };
   const isRestored = isReturn(swap) || entry.halfSwappedOn !== undefined;
-  return data === 'new' && next !== AWAITING_RESTORE && isRestored ? withOtherData(entry, since) : entry;
+  if (data !== 'new' || next === AWAITING_RESTORE) return entry;
+  return { ...(isRestored ? withOtherData(entry, since) : entry), ...newLocationOf(service.name, entry, operation) };
+}
+
+/** Records the node on which the operation starts the service, if its backups name another. See `lastDataNodeOf`. */
+function newLocationOf(
+  service: string,
+  { good, movedTo }: ServiceBackupRecord,
+  { node, stopped }: RestoreOperation,
+): Pick<ServiceBackupRecord, 'movedTo'> {
+  return stopped[service]?.next === node && (movedTo ?? good?.node ?? node) !== node ? { movedTo: node } : {};
 }

@@ -3,7 +3,7 @@ import { ok } from '../../../../src/base/result.ts';
 import { SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
-import { app, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
+import { app, BACKUPS, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
 import { aShop, FILES } from './shop.ts';
 
 /** A restore names one service, and leaves others that share its volumes waiting. */
@@ -71,6 +71,14 @@ describe('an interrupted restore', () => {
     expect(shop.running()).toHaveLength(2);
   });
 
+  it.each(['shop_db', 'shop_web'])('starts a sharer that has had no backup since the return of %s', async (service) => {
+    const shop = await aWorker({ db, web });
+    await shop.type(SKEP.returnToSource('demo', service, await shop.loseDestination()));
+    await shop.failSwapOf(SKEP.restore('demo', 'shop_db'));
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    expect(shop.running()).toHaveLength(2);
+  });
+
   it('of that sharer keeps it stopped when the other one is repeated', async () => {
     const shop = await aWorker({ db, web });
     await shop.failSwapOf(SKEP.restore('demo', 'shop_db'));
@@ -90,6 +98,20 @@ describe('an interrupted restore', () => {
 });
 
 describe('a restore of only some volumes of a move', () => {
+  it('starts a sharer whose other volumes were restored before, also when it is repeated', async () => {
+    const shop = await aWorker({ db, web, worker: web }, 2);
+    // With the default of `restoreBeforeStart`, nothing else would start it.
+    shop.commit('first', {}, BACKUPS);
+    await shop.sim.acts.removeMachine(shop.sim.cluster, shop.status().backups?.[0]?.node as MachineId);
+    await shop.wait(60_000);
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    await shop.type(SKEP.restore('demo', 'shop_web'));
+    expect(shop.running()).toHaveLength(3);
+    await shop.failSwapOf(SKEP.restore('demo', 'shop_db'));
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    expect(shop.running()).toHaveLength(3);
+  });
+
   it('is not advised as the later copy of the others', async () => {
     const shop = await aWorker({ db, web });
     const source = await shop.loseDestination();
