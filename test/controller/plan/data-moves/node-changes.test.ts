@@ -69,6 +69,18 @@ it('a destination that is ready but silent holds the rollout after its startup t
   expect([9, 10].map(holdsAt)).toMatchObject([[], [{ reason: 'ReplacementHeld', why: expect.stringContaining(W2) }]]);
 });
 
+it('a move that backups keep delaying prints the command that goes before them', () => {
+  const world = aRollout(W1);
+  const times = { startedAt: START, since: START };
+  const operation = { kind: 'backup', phase: 'run', service: 'other', machine: W1, node: W1, ...times } as never;
+  const busy = withRecord(world, { backups: { services: {}, ...world.record.backups, operation } });
+  const isAdvised = (minutes: number) =>
+    decide(withMachine(busy, W2, { createdAt: START - minutes * MINUTE })).waits.some(({ what }) =>
+      what.includes(SKEP.move('demo', 'shop_db', W2)),
+    );
+  expect([59, 60].map(isAdvised)).toEqual([false, true]);
+});
+
 it('a pool that exceeds its count is held, although the source of an earlier pool waits for its turn', () => {
   const declared = { workers: { web: 1, db: 1 }, spec: SPEC };
   let world = withDatabase(aSituation({ managers: 1, web: 1, db: 2 }, declared, { rollout: SETTLED }), W1);
