@@ -142,6 +142,9 @@ describe('a restore of only some volumes of a move', () => {
     await shop.wait(10_000);
     expect.soft(shop.text()).toContain('Do not restore shop_uploads, which no backup has');
     expect.soft(shop.running()).toEqual(['shop_db']);
+    expect.soft(shop.status().stacks?.[0]?.nextSteps?.[0]?.command).toBe(SKEP.status('demo'));
+    await shop.run(SKEP.status('demo'));
+    expect.soft(shop.text().split('succeeded').at(-1)).toContain(SKEP.returnToSource('demo', 'shop_web', source));
     await shop.type(SKEP.returnToSource('demo', 'shop_web', source));
     expect(shop.running()).toHaveLength(2);
   });

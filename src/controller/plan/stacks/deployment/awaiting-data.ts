@@ -5,6 +5,7 @@ import { commandStep, diagnosed } from '../../../../model/diagnosis.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, withPinnedNode } from '../../../../model/policy/pinned-node.ts';
 import type { LiveSettings } from '../../../../model/stack.ts';
 import { servicesToHoldBack } from '../../backups/awaiting.ts';
+import { backupMethodOf } from '../../backups/method.ts';
 import { admit } from '../../data/admit.ts';
 import { changeOf } from '../../data/change.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
@@ -79,9 +80,13 @@ function waitingState(
         commandStep('see the hold DataMissing in ', SKEP.status(situation.record.cluster)),
       ),
     };
-  const remedy = situation.desired.spec.spec.backups
-    ? commandStep('run ', SKEP.restore(situation.record.cluster))
-    : 'add spec.backups to the cluster spec again';
+  const { cluster } = situation.record;
+  // Otherwise the wait is for the files of a move.
+  const canRestore = situation.swarm.services.some((service) => isAwaitingRestore(service) && backupMethodOf(service));
+  const step = canRestore
+    ? commandStep('run ', SKEP.restore(cluster))
+    : commandStep(`see the steps for the data of ${awaitingRestore[0]} in `, SKEP.status(cluster));
+  const remedy = situation.desired.spec.spec.backups ? step : 'add spec.backups to the cluster spec again';
   const restorable = awaitingRestore.filter((name) => !lacksBackup(name));
   return { state: 'Held', ...diagnosed(`${restorable.join(', ')} will not start without a restore`, remedy) };
 }
