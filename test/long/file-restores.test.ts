@@ -137,6 +137,7 @@ describe('a SQLite database', () => {
   it('resumes when the data container is killed during the pause', async () => {
     await harness.begin('notes', { kind: 'backup', way: 'files', freeze: true });
     await eventually('the watchdog runs', 20_000, () => harness.docker('exec', 'skep-data-thaw', 'ls', '/freeze/pipe'));
+    await eventually('the data container runs', 20_000, () => harness.docker('exec', 'skep-data', 'echo', 'up'));
     // Stops the data container's restic as soon as the pause starts, so that the pause lasts.
     const stall =
       'until [ -e /freeze/armed ] && grep -qs "paren[t]" /proc/*/cmdline; do sleep 0.05; done; killall -STOP restic';
