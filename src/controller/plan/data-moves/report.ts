@@ -4,7 +4,7 @@ import type { Move } from '../../../model/data/move.ts';
 import { latestSourceOf, moveSourceOf, refusesDataWork } from '../../../model/data/move-source.ts';
 import { replacedIdOf, replacedKeyOf } from '../../../model/data/replaced-data.ts';
 import { isCurrent } from '../../../model/data/volumes.ts';
-import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
+import { type Advice, clearedBy, commandStep, safestFirst } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { keptDiskAdvice } from '../../../model/instance.ts';
 import type { Wait } from '../../../model/plan.ts';
@@ -127,6 +127,12 @@ export function verificationReport(
   const { aside } = verification.unverified;
   const source = nodeNamed(from, situation)?.machine.id ?? from;
   const isSourceDown = reachableNode(from, situation) === null;
+  const remedies = safestFirst(...remediesOf(verification, situation));
+  // After consecutive moves, each source stays with its own files, and no other hold names them.
+  const otherSources = verifications.flatMap(({ files }) =>
+    files.node !== from && files.services.includes(service) ? [[files.node, files] as const] : [],
+  );
+  const otherReturns = [...new Map(otherSources).values()].map((files) => returnStep('or', cluster, service, files));
   return {
     reason: 'LocalDataHeld',
     what: action,
@@ -135,7 +141,8 @@ export function verificationReport(
     ...clearedBy(
       isSourceDown && `to use or delete the files on ${from}, first bring ${from} back`,
       returnPrerequisite(situation.record),
-      ...remediesOf(verification, situation),
+      ...remedies,
+      ...otherReturns.filter(({ command }) => remedies.every((step) => step.command !== command)),
       aside
         ? commandStep(
             `or delete the files on ${from} permanently: `,
