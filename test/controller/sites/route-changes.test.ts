@@ -21,7 +21,17 @@ async function aController(...hosts: string[]) {
   const swarm = aSwarm(...hosts);
   const { deps, world } = swarm;
   let statuses: readonly RouteStatus[] = await swarm.run(5 * MINUTE, MINUTE);
-  const modules = { ...(await loadPassModules()), managerEngineOf: () => ({ call: swarm.call, close() {} }) as never };
+  const real = await loadPassModules();
+  let pass: Promise<unknown> | undefined;
+  const modules: typeof real = {
+    ...real,
+    managerEngineOf: () => ({ call: swarm.call, close() {} }) as never,
+    syncRoutes(...args) {
+      const result = real.syncRoutes(...args);
+      pass = result;
+      return result;
+    },
+  };
   const routes = createRoutes({ specs: '' } as never, deps.clock, async () => modules);
   onTestFinished(routes.close);
   const desired = ok({ services: [{ name: 'shop_web', hash: 'new' }] });
@@ -52,6 +62,9 @@ async function aController(...hosts: string[]) {
       },
       signal,
     );
+    // A pass may read a certificate file, which takes real time. Its result is stored after it has ended.
+    await new Promise(setImmediate);
+    await pass;
     await new Promise(setImmediate);
     world.now += 10_000;
     return statuses;
