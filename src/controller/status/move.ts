@@ -10,7 +10,7 @@ import { keptSnapshotOf } from '../../model/problems/recovery-steps.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { ALL_CHANGES } from '../plan/lifecycle/effective-spec.ts';
-import { withObservedDowntime } from '../plan/moves/moves.ts';
+import { withObservedDowntime } from '../plan/moves/observe-move.ts';
 import type { StatusInput } from './status-input.ts';
 
 /** How long the status shows a finished move. */

@@ -9,7 +9,7 @@ import { reachableNode } from '../backups/data-nodes.ts';
 import { nodeNamed } from '../data/users.ts';
 import { acceptsTasks, isJob } from '../drains/placement.ts';
 import { hostnameOfService, type Movable, servicesSharingVolumes, volatileReasonAmong } from '../moves/may-move.ts';
-import { checkMove } from '../moves/moves.ts';
+import { checkMove } from '../moves/start-move.ts';
 import { holdLabelOf, isAvailable, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { attemptsOf } from './attempts.ts';

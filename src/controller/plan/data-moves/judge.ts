@@ -11,7 +11,7 @@ import { drainSafetyHold } from '../drains/drain.ts';
 import { hasProtectedData, matchesMountName, protectedDataOn } from '../drains/local-data.ts';
 import { isJob, tasksOn } from '../drains/placement.ts';
 import { hostnameOfService, type Movable, servicesSharingVolumes, volatileReasonAmong } from '../moves/may-move.ts';
-import { checkMove } from '../moves/moves.ts';
+import { checkMove } from '../moves/start-move.ts';
 import type { Node } from '../nodes.ts';
 import { withSurgeNode } from '../rollout/pool-snapshots.ts';
 import type { LiveSituation } from '../situation.ts';

@@ -4,7 +4,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import { nodeNamed } from '../data/users.ts';
 import { isFinishingWithoutSource, isRepeatingFinalCopy } from '../moves/failed-source.ts';
-import { runningJob } from '../moves/moves.ts';
+import { runningJob } from '../moves/observe-move.ts';
 import type { Node } from '../nodes.ts';
 import { isAborted, maintenanceWindowHold } from '../rollout/pace.ts';
 import { type LiveSituation, operatorHold } from '../situation.ts';

@@ -1,24 +1,17 @@
-import { fail } from '../../../base/result.ts';
 import type { BackupsRecord } from '../../../model/data/backups.ts';
-import { declaredUserOf } from '../../../model/data/data-users.ts';
-import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { isStoppedByMove, lastRequestOf, type Move, type MoveOrder, servicesInMove } from '../../../model/data/move.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
-import { describeDisplacement } from '../../../model/data/volume-locations.ts';
-import { copiesOfSources, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
-import { meetsConstraints } from '../../../model/swarm/constraints.ts';
-import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
-import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
-import { isFinishingWithoutSource, isSourceUnknown, reasonDestinationLost } from './failed-source.ts';
+import { isFinishingWithoutSource, reasonDestinationLost } from './failed-source.ts';
 import { checkImages } from './image-check.ts';
-import { jobsInMove, mayMove, reasonNotAcceptingTasks, volatileReasonAmong } from './may-move.ts';
-import { cancelMove, type MoveObservation, planMove, type ServicesObservation, withDowntime } from './move.ts';
+import { cancelMove, planMove } from './move.ts';
+import { isDeploying, observeMove, withObservedDowntime } from './observe-move.ts';
 import { machineOf, operationForPhase, standbysFor, workForPhase } from './phase-work.ts';
+import { startMove, unconfirmedDisplacement } from './start-move.ts';
 import { reasonToStopWaiting, withObservation, withoutPatience } from './unattended.ts';
 
 /** The plan for the move in progress. */
@@ -105,19 +98,6 @@ function startRequestedMove(request: Intent, situation: LiveSituation): Move {
   return why === null ? move : { ...move, phase: 'over', why };
 }
 
-/**
- * Why the move must not start, if a service has left its data since the prompt. The move would make the volume that the
- * service runs on, which may be empty, its current data. Otherwise null.
- */
-function unconfirmedDisplacement(move: Move, { agreed }: Intent, { services }: SwarmView): string | null {
-  const service = services.find(
-    ({ name, displaced }) => displaced && servicesInMove(move).includes(name) && !agreed?.includes(name),
-  );
-  return service?.displaced
-    ? `${describeDisplacement(service.name, service.displaced)}, which the request did not confirm; decide which copy is current before you repeat the move`
-    : null;
-}
-
 /** The move with the labelled volumes that its destination lists, so that their deletion before the switch is noticed. */
 function withReceived(move: Move, { nodes }: LiveSituation): Move {
   const { to, sources, received = [] } = move;
@@ -186,70 +166,6 @@ export function repeatAside(ended: Move, situation: LiveSituation): MovesPlan['n
   return recordPhase({ ...move, phase: 'aside', since: situation.now, rollout }, situation).nextRecord;
 }
 
-/** As `mayMove`, with what only the controller knows: the constraints in the compose files. */
-export function checkMove(service: string, to: string, situation: LiveSituation): ReturnType<typeof mayMove> {
-  const { swarm } = situation;
-  const movable = mayMove(service, to, swarm);
-  if (!movable.ok) return movable;
-  const jobs = jobsInMove(movable.value, swarm).map(({ name }) => name);
-  const conflict = composeConstraintConflict([...servicesInMove(movable.value), ...jobs], to, situation);
-  return conflict === null ? movable : fail(conflict);
-}
-
-/** The initial state of a move. A move that is not possible starts in the phase `over`, with the reason. */
-function startMove(
-  { service = '', to = '', at: requestedAt, limitMs = 0 }: Pick<Intent, 'service' | 'to' | 'at' | 'limitMs'>,
-  situation: LiveSituation,
-): Move {
-  const { now, swarm, nodes } = situation;
-  const common = { asked: requestedAt, limitMs, since: now, roundAt: now, rounds: 0, failures: 0 };
-  const movable = checkMove(service, to, situation);
-  if (!movable.ok)
-    return { service, to, from: '', sources: [], replicas: 0, ...common, phase: 'over', why: movable.problem };
-  const dataSources = nodes.find(({ member }) => member?.hostname === to)?.machine.localData;
-  const isEmptied = (name: string): boolean =>
-    situation.copies.some(({ source, disk, mark }) => source === name && disk?.node === to && mark === 'emptied');
-  const isFresh =
-    dataSources?.every(
-      ({ kind, name }) => kind === 'free' || isEmptied(name) || !movable.value.sources.includes(name),
-    ) === true;
-  const wasUnpinned = swarm.services.some((view) => view.name === service && pinnedNodeFromConstraints(view) === null);
-  return {
-    ...movable.value,
-    sources: movable.value.sources.filter((source) => !isAbsentJobVolume(source, movable.value.from, situation)),
-    ...common,
-    phase: 'copy',
-    ...(isFresh && { isFresh }),
-    ...(wasUnpinned && { wasUnpinned }),
-  };
-}
-
-/**
- * Whether only jobs mount the volume, and the node is known not to have it. A volume that only a job mounts does not
- * exist until the job has run on that node.
- */
-function isAbsentJobVolume(source: string, hostname: string, { nodes, swarm }: LiveSituation): boolean {
-  const items = nodes.find(({ member }) => member?.hostname === hostname)?.machine.localData;
-  const users = swarm.services.filter(({ localData }) => localData.includes(source));
-  // A name in parentheses stands for the rest of a listing that was cut off.
-  return users.every(isJob) && items?.every(({ name }) => name !== source && !name.startsWith('(')) === true;
-}
-
-/** Why the next deployment of the stack would be held after the move. Null: the compose file allows the destination. */
-function composeConstraintConflict(
-  services: readonly string[],
-  to: string,
-  { stacks, swarm }: LiveSituation,
-): string | null {
-  const declared = stacks.flatMap(({ desired }) => (desired?.ok ? desired.value.services : []));
-  const member = swarm.members.find(({ hostname }) => hostname === to);
-  const conflictingService = declared.find(
-    ({ name, data }) => member && services.includes(name) && !meetsConstraints(data?.constraints ?? [], member),
-  );
-  if (!conflictingService) return null;
-  return `the compose file excludes ${to} for ${conflictingService.name} (${conflictingService.data?.constraints.join(' and ')}); change the constraint to allow ${to} first. skep holds that deployment until the data has moved`;
-}
-
 /**
  * Advances the move in progress. While its phase continues, the recorded work is started and polled. A new phase or
  * attempt is only recorded, and its work starts in the next reconciliation.
@@ -310,124 +226,4 @@ function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
   const finishedWork = move.phase === 'over' && previousWork ? { ...previousWork, isOver: true as const } : null;
   const workToRecord = work ?? finishedWork;
   return { steps: [], nextRecord: { move, ...(workToRecord && { work: workToRecord }) }, requeueAfterMs: REQUEUE_MS };
-}
-
-/** The move with its downtime, if the swarm shows that it has ended. Otherwise the same object. */
-export const withObservedDowntime = (move: Move, swarm: SwarmView, now: number): Move =>
-  withDowntime(move, observeServices(move, swarm, now));
-
-const movingServicesOf = (move: Move, { services }: SwarmView): readonly ServiceView[] =>
-  services.filter(({ name }) => servicesInMove(move).includes(name));
-
-function observeServices(move: Move, swarm: SwarmView, now: number): ServicesObservation {
-  const movingServices = movingServicesOf(move, swarm);
-  const entries = movingServices.map((view) => {
-    const { name, version, replicas } = view;
-    return [name, { version, home: pinnedNodeFromConstraints(view), replicas: replicas ?? 0 }] as const;
-  });
-  const { [move.service]: service = null, ...others } = Object.fromEntries(entries);
-  const lasting = lastingServicesOf(movingServices.filter(({ replicas }) => replicas !== 0));
-  return {
-    now,
-    service,
-    others,
-    tasks: movingServices.flatMap(({ id, name }) =>
-      swarm.tasks
-        .filter(({ serviceId, nodeId }) => serviceId === id && nodeId !== null)
-        .map(({ desired, state }) => ({ service: name, isRunning: desired === 'running' && state === 'running' })),
-    ),
-    transient: movingServices.flatMap((view) => (view.replicas === 0 || lasting.includes(view) ? [] : view.name)),
-    startedAt: Math.max(0, ...lasting.map(({ deployment }) => deployment?.startedAt ?? now)),
-  };
-}
-
-/** Collects what `planMove` needs from the swarm: the moving services, their tasks, and any reason not to continue. */
-function observeMove(move: Move, situation: LiveSituation, result: MoveObservation['result']): MoveObservation {
-  const { swarm, now } = situation;
-  const movingServices = movingServicesOf(move, swarm);
-  const observed = observeServices(move, swarm, now);
-  return {
-    ...observed,
-    result,
-    isWithoutSource: isFinishingWithoutSource(move, situation),
-    isSourceUnknown: isSourceUnknown(move, situation),
-    isDeploying: isDeploying(move, situation),
-    isDelivered: observed.service === null && isDelivered(move, situation),
-    obstacle:
-      reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ??
-      newVolumeUser(move, swarm) ??
-      newVolume(move, movingServices, situation) ??
-      runningJob(move, swarm) ??
-      jobSinceStop(move, situation) ??
-      volatileReasonAmong(movingServices) ??
-      (move.phase === 'bring' && result ? reasonNoLongerMovable(move, situation) : null),
-  };
-}
-
-const isDelivered = ({ sources, to }: Move, { copies }: LiveSituation): boolean =>
-  nodesOfCopies(copiesOfSources(copies, sources).filter(isCurrent)).join() === to;
-
-/** Whether a stack that mounts a volume of the move is being submitted to Docker. That overwrites the pins of its services. */
-const isDeploying = ({ sources }: Move, { stacks }: LiveSituation): boolean =>
-  stacks.some(({ name, inProgress, desired }) => {
-    if (inProgress?.kind !== 'deploy') return false;
-    // The files may have become unreadable since the deployment started.
-    if (!desired?.ok) return true;
-    return desired.value.services.some((service) =>
-      declaredUserOf(name, service).sources.some((one) => sources.includes(one)),
-    );
-  });
-
-/** Why the move could not start now, or null. The copy may take hours, during which constraints and free capacity change. */
-function reasonNoLongerMovable({ service, to }: Move, situation: LiveSituation): string | null {
-  const checked = checkMove(service, to, situation);
-  return checked.ok ? null : checked.problem;
-}
-
-/**
- * Why the move must not continue, if a service was deployed on its volumes meanwhile and would keep writing to the old
- * ones. Otherwise null.
- */
-function newVolumeUser(move: Move, { services }: SwarmView): string | null {
-  const others = services.filter((service) => !servicesInMove(move).includes(service.name) && !isJob(service));
-  const volumeUser = others.find(({ localData }) => localData.some((source) => move.sources.includes(source)));
-  return volumeUser
-    ? `${volumeUser.name} started using a volume of ${move.service} during the move; repeat the move to take both services`
-    : null;
-}
-
-/**
- * Why the move must not continue, if one of its services or jobs has got data that would stay behind. Otherwise null. A
- * job's own volume exists only once it has run.
- */
-function newVolume(move: Move, services: readonly ServiceView[], situation: LiveSituation): string | null {
-  const items = situation.nodes.find(({ member }) => member?.hostname === move.from)?.machine.localData ?? [];
-  for (const service of [...services, ...jobsInMove(move, situation.swarm)]) {
-    const added = service.localData.find(
-      (source) => !move.sources.includes(source) && (!isJob(service) || items.some(({ name }) => name === source)),
-    );
-    if (added) return `${service.name} started using ${added} during the move; repeat the move to take that data too`;
-  }
-  return null;
-}
-
-/** Why the move must not continue, if a job has run unseen since the stop, for example for swarm-cronjob. Otherwise null. */
-function jobSinceStop(move: Move, { swarm, now }: LiveSituation): string | null {
-  const job = jobsInMove(move, swarm).find(({ deployment }) => {
-    const endedAt = deployment?.run?.endedAt ?? 0;
-    // A node whose clock is ahead must not cancel every move.
-    return endedAt > (move.stoppedAt ?? now) && endedAt <= now;
-  });
-  return job ? `job ${job.name} ran on a volume of ${move.service} during the final copy; repeat the move` : null;
-}
-
-/**
- * Why the move must not continue, if a job is using its volumes. Otherwise null. skep does not interrupt a job, and the
- * final copy would miss its writes.
- */
-export function runningJob(move: Pick<Move, 'service' | 'sources'>, swarm: SwarmView): string | null {
-  const job = jobsInMove(move, swarm).find(({ id }) =>
-    swarm.tasks.some((task) => task.serviceId === id && task.nodeId !== null && occupiesNode(task)),
-  );
-  return job ? `job ${job.name} is using a volume of ${move.service}; repeat the move once it has finished` : null;
 }
