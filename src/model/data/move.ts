@@ -102,7 +102,14 @@ export type RolloutMove = Readonly<z.output<typeof rolloutMoveSchema>>;
 
 /** What a rollout asks of the planner of moves. */
 export type MoveOrder =
-  | { readonly kind: 'start'; readonly service: string; readonly to: string; readonly limitMs: number }
+  /** `since`: when the destination was launched, in ms since the epoch. */
+  | {
+      readonly kind: 'start';
+      readonly service: string;
+      readonly to: string;
+      readonly limitMs: number;
+      readonly since: number;
+    }
   /** Repeats the phase `aside` of a move that has ended. */
   | { readonly kind: 'repeat-aside'; readonly move: Move }
   /** Like `cancel`, and the move no longer waits for work that cannot be observed. */

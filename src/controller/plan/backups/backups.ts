@@ -152,11 +152,17 @@ function decide(backups: BackupsRecord, situation: LiveSituation, order?: MoveOr
   const startSteps = releaseSteps(backups.services, situation);
   if (startSteps.length > 0) return { steps: startSteps, nextRecord: backups, requeueAfterMs: POLL_MS.requested };
   const routine = nextUpgradeCheck(backups.services, situation) ?? nextRoutine(backups.services, declared, situation);
-  if (routine) return applyTransition(backups, routine, situation);
+  if (routine && !wouldDelayAgain(routine, backups, order)) return applyTransition(backups, routine, situation);
   const ordered = startRolloutMove(order, situation);
   return ordered
     ? { steps: [], nextRecord: { ...backups, ...ordered }, requeueAfterMs: POLL_MS.next }
     : { steps: [], nextRecord: backups, requeueAfterMs: idleMs(backups, situation) };
+}
+
+/** Backups that take longer than their interval are always due, so those of one service delay a rollout's move only once. */
+function wouldDelayAgain({ next }: Transition, { services }: BackupsRecord, order: MoveOrder | undefined): boolean {
+  const since = order?.kind === 'start' ? order.since : order?.kind === 'repeat-aside' ? order.move.since : null;
+  return since !== null && next?.kind === 'backup' && (services[next.service]?.triedAt ?? 0) > since;
 }
 
 /** The delay until the next reconciliation while no operation runs. Null if nothing will be due. */

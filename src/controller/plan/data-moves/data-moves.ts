@@ -1,4 +1,3 @@
-import { SKEP } from '../../../model/commands.ts';
 import type { MoveOrder } from '../../../model/data/move.ts';
 import { clearedBy } from '../../../model/diagnosis.ts';
 import { type Hold, holdKind } from '../../../model/hold.ts';
@@ -42,8 +41,6 @@ export interface DataMovesPlan extends DataTurn, Partial<PartialPlan> {
 
 /** The same limit as for a phase of a move. A job can hang, or run without a break. */
 const MAX_JOB_WAIT_MS = 86_400_000;
-/** Backups that take longer than their interval are always due. From this age of the destination, the wait has a way out. */
-const BACKUP_ADVICE_AFTER_MS = 3_600_000;
 
 interface Source {
   readonly node: Node;
@@ -337,13 +334,14 @@ function proceed({ node, snapshot: { pool }, destination }: Source, situation: L
     return situation.now - destination.machine.createdAt < MAX_JOB_WAIT_MS
       ? waitFor(node, `a job is using a volume of ${group.service}`)
       : blockedBy([job]);
-  const isDelayed =
-    situation.record.backups?.operation && situation.now - destination.machine.createdAt >= BACKUP_ADVICE_AFTER_MS;
-  const advice = isDelayed
-    ? ` (if backups run without a break, run ${SKEP.move(situation.record.cluster, group.service, to)})`
-    : '';
   return {
-    waits: [dataWait(`${group.service} moves to ${to} after the backups and requests that are due${advice}`)],
-    order: { kind: 'start', service: group.service, to, limitMs: pool.rollout.maxDowntimeMs },
+    waits: [dataWait(`${group.service} moves to ${to} after the backups and requests that are due`)],
+    order: {
+      kind: 'start',
+      service: group.service,
+      to,
+      limitMs: pool.rollout.maxDowntimeMs,
+      since: destination.machine.createdAt,
+    },
   };
 }

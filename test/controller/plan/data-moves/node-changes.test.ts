@@ -69,16 +69,14 @@ it('a destination that is ready but silent holds the rollout after its startup t
   expect([9, 10].map(holdsAt)).toMatchObject([[], [{ reason: 'ReplacementHeld', why: expect.stringContaining(W2) }]]);
 });
 
-it('a move that backups keep delaying prints the command that goes before them', () => {
-  const world = aRollout(W1);
-  const times = { startedAt: START, since: START };
-  const operation = { kind: 'backup', phase: 'run', service: 'other', machine: W1, node: W1, ...times } as never;
-  const busy = withRecord(world, { backups: { services: {}, ...world.record.backups, operation } });
-  const isAdvised = (minutes: number) =>
-    decide(withMachine(busy, W2, { createdAt: START - minutes * MINUTE })).waits.some(({ what }) =>
-      what.includes(SKEP.move('demo', 'shop_db', W2)),
-    );
-  expect([59, 60].map(isAdvised)).toEqual([false, true]);
+it('a backup that is always due delays a move only once', () => {
+  const world = withMachine(aRollout(W1), W2, { createdAt: START - 60 * MINUTE });
+  const nextWorkAfter = (minutes: number) => {
+    const labels = { 'skep.backup.every': '5m' };
+    const { backups } = decide(withDatabase(world, W1, { labels }, { triedAt: START - minutes * MINUTE })).record;
+    return backups?.operation?.kind ?? backups?.move?.phase;
+  };
+  expect([61, 59].map(nextWorkAfter)).toEqual(['backup', 'copy']);
 });
 
 it('a pool that exceeds its count is held, although the source of an earlier pool waits for its turn', () => {
