@@ -1,4 +1,5 @@
 import type { DataAction, DataResult, DataWork, Swap } from '../../model/data/data-work.ts';
+import { holdsDatabase } from '../../model/data/database-directory.ts';
 import { isMoveMark, timeOfMark } from '../../model/data/replaced-data.ts';
 import { type Snapshot, TAG } from '../../model/data/snapshot.ts';
 import { sha256 } from '../../model/hash.ts';
@@ -146,7 +147,8 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
       const bytes = world.dumpBytes ?? activeBytes ?? DEFAULT_BACKUP_BYTES;
       // An ID like restic's for users, and the job's ID for the traces of simulations.
       const snapshotId = activeBytes === null ? id : sha256(`${world.salt} ${id}`);
-      const content = { bytes, ...contentsOf(act.sources ?? live?.localData ?? []) };
+      const sources = act.sources ?? live?.localData ?? [];
+      const content = { bytes, ...contentsOf(act.way === 'files' ? sources : dumpedSources(world, service, sources)) };
       world.copies = [
         ...snapshots,
         { id: snapshotId, service, at: begunAt, way: act.way, marks: act.marks ?? [], ...content },
@@ -203,10 +205,24 @@ export function unstage(machine: WorldMachine, mark: string): void {
   machine.staged = others;
 }
 
-function swap(world: World, machine: WorldMachine, service: string, { sources, mark, undoes }: Swap): DataResult {
+/** A dump has, and replaces, only the volume with the data directory. All sources, if the service has no such mount. */
+function dumpedSources(world: World, service: string, sources: readonly string[]): readonly string[] {
+  const { Mounts = [], Env = [] } = serviceNamed(world, service)?.container ?? {};
+  const dumped = sources.filter((source) =>
+    Mounts.some(({ Source, Target, ReadOnly }) => Source === source && !ReadOnly && holdsDatabase(Target, Env)),
+  );
+  return dumped.length > 0 ? dumped : sources;
+}
+
+function swap(world: World, machine: WorldMachine, service: string, action: Swap): DataResult {
+  const { mark, undoes } = action;
   const completed = machine.swaps?.[mark];
   if (completed) return { problem: null, replaced: completed };
   const staged = undoes === undefined ? machine.staged?.[mark] : undefined;
+  // An undo exchanges what its restore has exchanged.
+  const sources =
+    machine.swappedSources?.[undoes ?? ''] ??
+    ((staged?.way ?? 'files') === 'files' ? action.sources : dumpedSources(world, service, action.sources));
   // A node finds the journal of a restore by its service, and the files of a move by their mark alone.
   const undone = (machine.things ?? []).filter(
     ({ replaced }) =>
@@ -232,18 +248,20 @@ function swap(world: World, machine: WorldMachine, service: string, { sources, m
   }
   unstage(machine, mark);
   machine.swaps = { ...machine.swaps, [mark]: replaced };
+  machine.swappedSources = { ...machine.swappedSources, [mark]: sources };
   return { problem: null, replaced };
 }
 
 /** The result of a return whose files an earlier one, with this mark, has already swapped in. */
-function repeatReturn({ things = [], swaps }: WorldMachine, sources: readonly string[], mark: string): DataResult {
+function repeatReturn(machine: WorldMachine, sources: readonly string[], mark: string): DataResult {
+  const { things = [], swaps } = machine;
   const later = things.find(
     ({ replaced }) =>
       replaced && sources.includes(replaced.source) && (timeOfMark(replaced.mark) ?? 0) > (timeOfMark(mark) ?? 0),
   );
-  return later
-    ? { problem: `the files of the move have since been replaced, and are in ${later.name}`, isUnchanged: true }
-    : { problem: null, replaced: swaps?.[mark] ?? [] };
+  if (!later) return { problem: null, replaced: swaps?.[mark] ?? [] };
+  machine.things = things.filter(({ returnedBy }) => returnedBy !== mark);
+  return { problem: `the files of the move have since been replaced, and are in ${later.name}`, isUnchanged: true };
 }
 
 /** The volumes of a move that the machine's finished return has emptied. */

@@ -192,6 +192,8 @@ export interface WorldMachine {
   staged?: Readonly<Record<string, WorldSnapshot>>;
   /** The volumes of replaced data that each completed swap has left, by mark. */
   swaps?: Readonly<Record<string, readonly string[]>>;
+  /** The sources whose contents each completed swap has exchanged, by mark. */
+  swappedSources?: Readonly<Record<string, readonly string[]>>;
   /** The containers of removed services that have not exited yet, if any. */
   stopping?: readonly (WorldContainer & { readonly exitsAt: number })[];
   /** The data on the machine's disk, if any. */

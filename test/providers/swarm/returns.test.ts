@@ -53,12 +53,14 @@ describe('a return whose result the controller has not seen', () => {
   it.each(['placing', 'placed', 'done'])(
     'is not completed from the state %s once a restore or a move has replaced its files',
     async (state) => {
-      const { setAside, repeat } = await afterUnseenReturn(state);
+      const { setAside, repeat, moved, deleted } = await afterUnseenReturn(state);
       const later = await setAside('_before_20270102_033000');
       await expect(repeat()).rejects.toMatchObject({
         message: expect.stringContaining(later),
         flags: { isUnchanged: true },
       });
+      // Until then, the volume may still have files.
+      expect(deleted).toEqual(state === 'done' ? [moved, `skep-restore-app${FIRST}`] : []);
     },
   );
 

@@ -8,6 +8,7 @@ import { readingJob, renamingJob } from './host-access.ts';
 import { asLines, type NodeContext } from './job.ts';
 import { type Journal, listJournals, replacedLabelOf, VOLUME_KIND, type Volume } from './journal.ts';
 import { jsonLines, matching } from './result.ts';
+import { volumesOfReturn } from './return-journal.ts';
 import { runScript } from './script-container.ts';
 
 /** Finds and removes what restores and moves have left on a node. */
@@ -119,10 +120,7 @@ async function findReplaced(context: NodeContext, binds: readonly string[]): Pro
           paths: locations.map(({ path }) => path),
           volumes: obsolete ? [...names, obsolete.volume] : names,
           ...(obsolete && { journal: obsolete.path }),
-          returnVolumes: replacedReturns.flatMap(({ areas, volume }) => [
-            ...areas.flatMap(({ staged }) => staged.volume ?? []),
-            volume,
-          ]),
+          returnVolumes: replacedReturns.flatMap(volumesOfReturn),
         },
       ];
     }),

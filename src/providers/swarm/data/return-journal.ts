@@ -42,3 +42,9 @@ export async function createReturnJournal(
   });
   return createJournal(engine, { service, mark, undoes, areas }, signal);
 }
+
+/** What is left of a complete return: the volumes of the move that it has emptied, and then its journal. */
+export const volumesOfReturn = ({ areas, volume }: Journal): readonly string[] => [
+  ...areas.flatMap(({ staged }) => staged.volume ?? []),
+  volume,
+];

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { Swap } from '../../../model/data/data-work.ts';
 import { isMoveMark, timeOfMark } from '../../../model/data/replaced-data.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
+import { deleteVolume } from './deletion.ts';
 import { readingJob, renamingJob } from './host-access.ts';
 import { asLines, type ContainerMount, type JobContext, JobError, type ScriptJob } from './job.ts';
 import {
@@ -18,7 +19,7 @@ import {
   volumesOfKind,
 } from './journal.ts';
 import { jsonLines, matching } from './result.ts';
-import { createReturnJournal } from './return-journal.ts';
+import { createReturnJournal, volumesOfReturn } from './return-journal.ts';
 import { runScript } from './script-container.ts';
 import { readDataMounts, volumeSpecOf } from './service-mounts.ts';
 import { expectSharedUnused } from './shared-storage.ts';
@@ -120,22 +121,27 @@ async function startedReturn(
   );
   const progress = await readProgress(returns, context);
   const started = returns.find((journal) => ['saving', 'placing', 'placed', 'done'].includes(progress(journal).state));
-  if (started && progress(started).state !== 'saving') await expectStillPlaced(started, context);
+  if (started && progress(started).state !== 'saving') await expectStillPlaced(started, progress(started), context);
   return started;
 }
 
-/** Rejects if a restore or a move has since taken the files that the return had placed out of the live volumes. */
-async function expectStillPlaced({ mark, areas }: Journal, { engine, signal }: JobContext): Promise<void> {
-  const later = (await volumesOfKind(engine, VOLUME_KIND.replaced, signal)).filter((volume) => {
+/**
+ * Rejects if a restore or a move has since taken the files that the return had placed out of the live volumes. What is
+ * left of a complete return is then deleted, so that skep stops advising a return that can no longer work.
+ */
+async function expectStillPlaced(journal: Journal, { state }: Progress, context: JobContext): Promise<void> {
+  const { mark, areas } = journal;
+  const later = (await volumesOfKind(context.engine, VOLUME_KIND.replaced, context.signal)).filter((volume) => {
     const label = replacedLabelOf(volume);
     const isLater = (timeOfMark(label.mark) ?? 0) > (timeOfMark(mark) ?? 0);
     return isLater && areas.some(({ source }) => source === label.source);
   });
-  if (later.length > 0)
-    throw new JobError(
-      `an interrupted return had already swapped files of the move in, and a restore or move has since replaced them. Look for them in ${later.map(({ Name }) => Name).join(', ')}`,
-      { isUnchanged: true },
-    );
+  if (later.length === 0) return;
+  if (state === 'done') for (const volume of volumesOfReturn(journal)) await deleteVolume(context, volume);
+  throw new JobError(
+    `an interrupted return had already swapped files of the move in, and a restore or move has since replaced them. Look for them in ${later.map(({ Name }) => Name).join(', ')}`,
+    { isUnchanged: true },
+  );
 }
 
 function createUndoJournal(undone: Journal, mark: string, { engine, service, signal }: JobContext): Promise<Journal> {

@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { ok } from '../../../../src/base/result.ts';
 import { SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
-import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
 import { app, BACKUPS, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
-import { aShop, FILES } from './shop.ts';
+import { anOperatedShop } from './operated-shop.ts';
+import { FILES } from './shop.ts';
 
 /** A restore names one service, and leaves others that share its volumes waiting. */
 
@@ -15,20 +14,10 @@ const web = {
 };
 
 async function aWorker(services: object, count = 1) {
-  const shop = await aShop(services, count);
-  const { sim } = shop;
-  const backups = () => sim.worlds.read(sim.cluster)?.record?.backups;
-  const cli = await createCliBeside(sim, { answer: 'yes' });
-  const run = (line: string) => cli.run(...line.split(' ').slice(1));
-  const type = async (line: string) => expect(await run(line), said(cli)).toBe(0);
-  async function wait(ms: number) {
-    const end = sim.clock.now() + ms;
-    await shop.until(() => sim.clock.now() >= end);
-  }
+  const shop = await anOperatedShop(services, count);
+  const { sim, backups, wait } = shop;
   return {
-    ...{ ...shop, run, type, wait },
-    text: () => said(cli).replace(/\s+/g, ' '),
-    running: () => shop.status().services?.flatMap(({ name, running }) => (running > 0 ? name : [])),
+    ...shop,
     /** Returns the source. */
     async loseDestination() {
       shop.commit('second');
@@ -38,25 +27,13 @@ async function aWorker(services: object, count = 1) {
       await wait(60_000);
       return from;
     },
-    /** The node completes the swap, but reports a failure. */
-    async failSwapOf(line: string) {
-      const data = sim.provider.data ?? expect.fail('there is no data work');
-      const { observe } = data;
-      data.observe = async (...args) => {
-        const { work } = backups() ?? {};
-        const hasSwapped = sim.worlds
-          .read(sim.cluster)
-          ?.machines.some(({ helper }) => helper?.act.kind === 'swap' && helper.result);
-        return hasSwapped && work?.act.kind === 'swap'
-          ? ok({ id: work.id, result: { problem: 'I/O error' } })
-          : observe(...args);
-      };
-      const ended = backups()?.results?.length;
-      await type(`${line} --no-wait`);
-      await shop.until(() => backups()?.results?.length !== ended);
-      await wait(1_000);
-      Object.assign(data, { observe });
-    },
+    failSwapOf: (line: string) =>
+      shop.withFailingSwaps(true, async () => {
+        const ended = backups()?.results?.length;
+        await shop.type(`${line} --no-wait`);
+        await shop.until(() => backups()?.results?.length !== ended);
+        await wait(1_000);
+      }),
   };
 }
 
@@ -181,5 +158,18 @@ describe('a return that completes the unseen swap of another service', () => {
     await shop.failSwapOf(SKEP.returnToSource('demo', 'shop_web', source));
     await shop.type(SKEP.returnToSource('demo', 'shop_worker', source));
     expect(await shop.run(SKEP.undoRestore('demo', 'shop_worker'))).toBe(1);
+  });
+});
+
+describe('a return whose files an unseen one has swapped in, and a restore has replaced', () => {
+  it('fails only once, and then no longer keeps a service without backups waiting', async () => {
+    const shop = await aWorker({ db, web: { ...web, ...labelled({ ...HOME, 'skep.backup': 'none' }) } });
+    const back = SKEP.returnToSource('demo', 'shop_web', await shop.loseDestination());
+    await shop.failSwapOf(back);
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    expect(await shop.run(back)).toBe(1);
+    await shop.wait(60_000);
+    expect.soft(shop.running()).toHaveLength(2);
+    expect(JSON.stringify(shop.status().holds)).not.toContain('--undo --to');
   });
 });

@@ -1,11 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { ok } from '../../../../src/base/result.ts';
 import { REMEDIATION_COMMANDS, SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
-import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
 import { runAdvice } from '../../../support/run-advice.ts';
 import { app, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
-import { aShop, DATABASE, FILES } from './shop.ts';
+import { anOperatedShop } from './operated-shop.ts';
+import { DATABASE, FILES } from './shop.ts';
 
 /** A return names one service, and replaces the data of all that moved with it. */
 
@@ -17,41 +16,25 @@ const web = { image: 'app:1', volumes: [mount('uploads'), ROWS], ...labelled(FIL
 
 /** A rollout has just moved the services. */
 async function afterSwitch(services: object) {
-  const shop = await aShop(services, 1);
-  const { sim } = shop;
-  const backups = () => sim.worlds.read(sim.cluster)?.record?.backups;
+  const shop = await anOperatedShop(services);
+  const { sim, wait } = shop;
   shop.commit('second');
   await shop.untilPhase('over');
-  const { from = '', to = '' } = backups()?.move ?? {};
-  const cli = await createCliBeside(sim, { answer: 'yes' });
-  const run = (line: string) => cli.run(...line.split(' ').slice(1));
-  const type = async (line: string) => expect(await run(line), said(cli)).toBe(0);
+  const { from = '', to = '' } = shop.backups()?.move ?? {};
   const back = (service: string) => SKEP.returnToSource('demo', service, from);
-  async function wait(ms: number) {
-    const end = sim.clock.now() + ms;
-    await shop.until(() => sim.clock.now() >= end);
-  }
   return {
-    ...{ ...shop, from, to, run, type, back, wait },
-    text: () => said(cli).replace(/\s+/g, ' '),
-    running: () => shop.status().services?.flatMap(({ name, running }) => (running > 0 ? name : [])),
+    ...{ ...shop, from, to, back },
     backupOf: (name: string) => shop.status().backups?.find(({ service }) => service === name),
     async destroy(node = to) {
       await sim.acts.removeMachine(sim.cluster, node as MachineId);
       await wait(MINUTE);
     },
-    async failReturn(service: string) {
-      const data = sim.provider.data ?? expect.fail('there is no data work');
-      const { observe } = data;
-      data.observe = async (...args) => {
-        const { work } = backups() ?? {};
-        return work?.act.kind === 'swap' ? ok({ id: work.id, result: { problem: 'I/O error' } }) : observe(...args);
-      };
-      await type(`${back(service)} --no-wait`);
-      await shop.until(() => shop.status().backupRequests?.some(({ state }) => state === 'Failed'));
-      await wait(MINUTE);
-      Object.assign(data, { observe });
-    },
+    failReturn: (service: string) =>
+      shop.withFailingSwaps(false, async () => {
+        await shop.type(`${back(service)} --no-wait`);
+        await shop.until(() => shop.status().backupRequests?.some(({ state }) => state === 'Failed'));
+        await wait(MINUTE);
+      }),
   };
 }
 
