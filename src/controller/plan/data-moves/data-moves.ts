@@ -245,9 +245,11 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
   // No other node is replaced while a pool exceeds its count, so this source's turn would never come.
   if (isNext && !destination && hasDataSurge(snapshot, situation))
     return blockedBy([`pool ${pool.name} already exceeds its count, and has no up-to-date node without data`]);
-  if (!isNext || !(turn.isTurn || destination)) return pinInAdvance(source, services, turn, situation);
-
   const gate = turn.gateFor(snapshot);
+  const steps = pinSteps(node, services);
+  // The nodes that go first get new, empty nodes too, and do not wait for a release or for these services' health.
+  if (!isNext || !(turn.isTurn || destination)) return gate.open ? { steps } : {};
+
   if (!gate.open && gate.hold) {
     const isWished = gate.hold.isWished ?? holdKind(gate.hold.reason).isWished;
     return { isBlocked: true, holds: [gate.hold], ...(!isWished && { failure: gate.hold.why }) };
@@ -261,7 +263,6 @@ function decide(source: Source, isNext: boolean, turn: Turn, situation: LiveSitu
   if (problems.length > 0) return isPatient ? waitFor(node, problems.join('; ')) : blockedBy(problems);
   const urgent = urgentWork(services, situation);
   if (urgent !== null) return waitFor(node, urgent);
-  const steps = pinSteps(node, services);
   return steps.length > 0
     ? { ...waitFor(node, 'its services are not pinned to it yet'), steps }
     : proceed(source, situation);
@@ -282,22 +283,6 @@ const pinSteps = (node: Node, services: readonly ServiceView[]): readonly Step[]
       to: { home: hostnameOf(node) },
       why: 'it must stay with its data until that moves to a new node',
     }));
-
-/** Pins the services of a source that waits for its turn, because the nodes that go first get new, empty nodes too. */
-function pinInAdvance(
-  { node, snapshot }: Source,
-  services: readonly ServiceView[],
-  turn: Turn,
-  situation: LiveSituation,
-): Decision {
-  const steps = pinSteps(node, services);
-  const mayPin =
-    steps.length > 0 &&
-    turn.gateFor(snapshot).open &&
-    healthProblemsOf(node, services, situation).length === 0 &&
-    urgentWork(services, situation) === null;
-  return mayPin ? { steps } : {};
-}
 
 /** Self-healing sees no fault in a node that the swarm lists as ready, so nothing else would end the wait for its engine. */
 const silentDestinationHold = (source: Node, { machine }: Node): Hold => ({

@@ -421,6 +421,23 @@ describe('the services of a source', () => {
     expect(shop.moved()).toHaveLength(names.length);
   });
 
+  it('are pinned during the watch of a release, for which a node without data does not wait', async () => {
+    const stack = (tag: number) => ({ ...DATABASE, front: { image: `app:${tag}` } });
+    const shop = await aRollout(stack(1), {}, 2);
+    const stacks = [{ name: 'shop', watch: '10m', compose: [JSON.stringify({ services: stack(2) })] }];
+    shop.commit('second', {}, { stacks });
+    await shop.until(() =>
+      shop
+        .status()
+        .nodes.filter(({ state }) => state === 'ready')
+        .some(({ name }) => !shop.first.includes(name)),
+    );
+    await shop.wait(30_000);
+    expect(shop.first).toContain(shop.pin());
+    await shop.untilReady();
+    expect(shop.moved()).toEqual(['shop_rows']);
+  });
+
   it('are not pinned on a node that is blocked', async () => {
     const shop = await aRollout();
     await shop.sim.acts.runContainer(shop.sim.cluster, shop.source, 'stray');
