@@ -5,6 +5,7 @@ import { SKEP } from '../../model/commands.ts';
 import type { Move } from '../../model/data/move.ts';
 import type { ClusterView } from '../../model/observed.ts';
 import type { Intent } from '../../model/record.ts';
+import type { ClusterSession } from '../../operations/cluster-session.ts';
 import { type AddCommand, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
@@ -65,7 +66,7 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         { withCluster },
         { queueIntent },
         { hostnameOfService, mayMove },
-        { waitForMove },
+        { describeLastMove, waitForMove },
         { lastRequestOf, servicesInMove },
       ] = await Promise.all([
         import('../intents/with-cluster.ts'),
@@ -77,7 +78,7 @@ export const addMove: AddCommand = ({ register, context, action }) => {
       const paths = pathsOf(flags, context);
       const limitMs = flags.away ?? flags.maxDowntime;
       const intent = { kind: 'move', reason: null, until: null, service, to: node, limitMs } as const;
-      return withCluster(name, paths, context, async ({ view, observe, status }) => {
+      async function requestMove({ view, observe, status }: ClusterSession): Promise<number> {
         const { record } = view;
         const { move } = record.backups ?? {};
         const queued = record.intents.filter(({ kind, at }) => kind === 'move' && at > lastRequestOf(move));
@@ -174,6 +175,9 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         const agreed = current.services.flatMap((one) => (one.displaced && names.includes(one.name) ? one.name : []));
         await queueIntent(name, { ...intent, ...(agreed.length > 0 && { agreed }) }, paths, context);
         return waitForMove({ ...common, since }, context);
+      }
+      return withCluster(name, paths, context, requestMove, {
+        lastKnownState: (status) => describeLastMove(service, status),
       });
     }),
   );

@@ -5,6 +5,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { ClusterView, Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 import { phaseLabelOf } from '../../model/status/summary.ts';
 import type { ClusterSession } from '../../operations/cluster-session.ts';
 import { observeForCommand } from '../../operations/preview/observe-cluster.ts';
@@ -12,6 +13,13 @@ import type { ClusterDocument } from '../../providers/refs.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
+
+interface SessionOptions {
+  readonly isReadOnly?: boolean;
+  readonly document?: ClusterDocument;
+  /** What the operator should know from the last status, if no controller is running. */
+  readonly lastKnownState?: (status: ClusterStatus) => string;
+}
 
 /**
  * Opens the provider named in the cluster's status, and closes it after `use`. Throws if no controller is running,
@@ -23,7 +31,7 @@ export async function withCluster<T>(
   paths: Paths,
   context: CliContext,
   use: (session: ClusterSession) => Promise<T>,
-  { isReadOnly = false, document }: { readonly isReadOnly?: boolean; readonly document?: ClusterDocument } = {},
+  { isReadOnly = false, document, lastKnownState }: SessionOptions = {},
 ): Promise<T> {
   const status = await readStatus(paths.status, name);
   if (status === null)
@@ -33,9 +41,12 @@ export async function withCluster<T>(
   const { provider: kind } = status.status;
   if (kind === null) throw new CliError(`${name} does not exist (${phaseLabelOf(status.status)}).`);
   if (!isReadOnly && !isAlive(await readController(paths.status), context.clock.now())) {
-    throw new CliError(
-      `No controller is running here, and only a controller may change a cluster. ${startControllerAdvice(status.status.controller)}`,
-    );
+    const sentences = [
+      'No controller is running here, and only a controller may change a cluster.',
+      lastKnownState?.(status.status),
+      startControllerAdvice(status.status.controller),
+    ];
+    throw new CliError(sentences.filter(Boolean).join(' '));
   }
   const provider = await context.provider(kind, await ownerOf(status, paths, context), paths);
   try {

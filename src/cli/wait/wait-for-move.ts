@@ -112,6 +112,13 @@ async function reportResult(
   return recorded?.asked === Date.parse(askedAt) && recorded.replicas === 0 ? EXIT.success : EXIT.failure;
 }
 
+/** Whether the service is stopped, by the last status of a controller that no longer runs. */
+export function describeLastMove(service: string, { move }: ClusterStatus): string {
+  const isMoving =
+    (move?.state === 'Away' || move?.state === 'Copying') && [move.service, ...(move.with ?? [])].includes(service);
+  return printable(describeWithoutController(service, isMoving ? move : undefined));
+}
+
 /** A controller can exit between an update of the service and its next status, so this is the last known state. */
 function describeWithoutController(service: string, move: Move | undefined): string {
   if (!move) return `The move has not started, and skep has not stopped ${service}.`;

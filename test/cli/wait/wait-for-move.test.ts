@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
+import { runCli } from '../../../src/cli/run-cli.ts';
 import { waitForMove } from '../../../src/cli/wait/wait-for-move.ts';
 import { createCliHarness, NOW } from '../support/cli-context.ts';
 import { aStatus, putController, putStatus } from '../support/status-builder.ts';
@@ -60,3 +61,16 @@ it.each([
     expect(stderr.text()).toContain('skep run');
   },
 );
+
+it.each([
+  ['db', 'was last reported as stopped'],
+  ['other', 'skep has not stopped other'],
+])('a command that finds no controller says whether %s is stopped', async (service, text) => {
+  const { dir, context, stderr } = await createCliHarness();
+  const askedAt = new Date(NOW).toISOString();
+  const move = { service: 'db', from: 'w1', to: 'w2', state: 'Away', because: '', askedAt } as const;
+  await putStatus(dir, aStatus('demo', { move }));
+  await putController(dir, { role: 'stopped' });
+  expect(await runCli(['move', 'demo', service, 'w2'], context)).toBe(1);
+  expect(stderr.text()).toContain(text);
+});
