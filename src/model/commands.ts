@@ -276,6 +276,8 @@ export const ON_SERVER = {
     `docker cp $(docker ps -qlf status=running -f label=com.docker.swarm.service.name=${service}):${quoteShellWord(path)} ${service}${path.replace(/[^\w.-]/g, '-')}`,
   /** Needs the repository and its credentials in the environment. */
   saveSnapshot: (id: string) => `restic restore ${id} --target DIRECTORY`,
+  /** Needs the same environment. */
+  listFinalCopies: () => 'restic snapshots --tag moving,way=files',
   removeVolume: (volume: string) => `docker volume rm ${volume}`,
   /** Removes the copy of the record and the marker that claims the server. */
   removeSkepVolumes: () => 'docker volume ls -qf label=skep.owner | xargs -r docker volume rm',

@@ -7,7 +7,7 @@ import { ON_SERVER } from '../../src/model/commands.ts';
 import type { DataResult } from '../../src/model/data/data-work.ts';
 import { TAG } from '../../src/model/data/snapshot.ts';
 import { isoTime } from '../../src/model/iso-time.ts';
-import { saveSnapshotStep } from '../../src/model/problems/save-snapshot.ts';
+import { saveSnapshotStep, UNKNOWN_SNAPSHOT } from '../../src/model/problems/save-snapshot.ts';
 import { localDataOf } from '../../src/providers/swarm/list-local-data.ts';
 import { type BackupHarness, PASSWORD, RESTIC_IMAGE, startBackupHarness } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
@@ -131,6 +131,8 @@ describe('the copies of a move', () => {
     );
     const save = (line: string) => inRestic(`${line.replace('DIRECTORY', '/saved')} >&2; cat /saved/data/db/counter`);
     expect(await runAdvice([saveSnapshotStep('', id)], ON_SERVER.saveSnapshot(id), save)).toBe(counter);
+    const listing = await runAdvice([saveSnapshotStep('', UNKNOWN_SNAPSHOT)], ON_SERVER.listFinalCopies(), inRestic);
+    expect([listing.includes(id.slice(0, 8)), listing.includes('swarm=two')]).toEqual([true, false]);
     // The manual's command that fills a volume.
     const fill = `restic restore ${id}:/data/db --target /volume --delete`;
     expect(await inRestic(`touch /volume/older; ${fill} >&2; test ! -e /volume/older; cat /volume/counter`)).toBe(

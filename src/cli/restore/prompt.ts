@@ -4,7 +4,8 @@ import { isBackedUpByAny } from '../../model/data/data-users.ts';
 import { latestSourceOf, type MoveSource } from '../../model/data/move-source.ts';
 import { isBind } from '../../model/data/volumes.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
-import { describeDivergence, isBackupLater } from '../../model/problems/recovery-steps.ts';
+import { describeDivergence, describeLaterUpgrade, isBackupLater } from '../../model/problems/recovery-steps.ts';
+import { UNKNOWN_SNAPSHOT } from '../../model/problems/save-snapshot.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { moveSourcesIn } from '../../model/status/volume-status.ts';
 import type { leftAsIs } from '../../operations/restore/left-as-is.ts';
@@ -163,14 +164,15 @@ export function moveSourceSteps(
   const isInMove = move && [move.service, ...(move.with ?? [])].includes(service);
   const snapshot = isInMove && !hasSameWrites && move.keptSnapshot;
   return [
-    ...(snapshot
-      ? [
-          `The snapshot ${snapshot} of the last move has later writes of ${service} than any backup. To save it first, answer no and run: ${ON_SERVER.saveSnapshot(snapshot)} (docs/guides/moves.md#recover-the-final-snapshot)`,
-        ]
-      : []),
+    ...(snapshot ? [`${describeFinalCopy(service, snapshot)} (docs/guides/moves.md#recover-the-final-snapshot)`] : []),
     ...(source ? [describeSourceFiles(metadata.name, service, source, backupAt)] : []),
   ];
 }
+
+const describeFinalCopy = (service: string, snapshot: string): string =>
+  snapshot === UNKNOWN_SNAPSHOT
+    ? `The canceled move of ${service} may have uploaded a final copy with later writes than any backup. To look for it first, answer no and run: ${ON_SERVER.listFinalCopies()}`
+    : `The snapshot ${snapshot} of the last move has later writes of ${service} than any backup. To save it first, answer no and run: ${ON_SERVER.saveSnapshot(snapshot)}`;
 
 function describeSourceFiles(cluster: string, service: string, source: MoveSource, backupAt?: number): string {
   const keep = `Leave the files that the move of ${service} set aside on ${source.node}`;
@@ -249,6 +251,10 @@ export function returnSteps({ metadata, status }: StatusFile, service: string, s
     ...(undoImage !== undefined && Date.parse(replacedAt) > until
       ? [`Run ${undoImage} again, as before the last major upgrade. Revert the compose file too`]
       : []),
+    ...[service, ...others].flatMap((name) => {
+      const { upgrade } = status.backups?.find((one) => one.service === name) ?? {};
+      return upgrade && Date.parse(upgrade.at) > until ? describeLaterUpgrade(name) : [];
+    }),
     ...(way && way !== 'files' ? [REPLICA_WARNING] : []),
   ];
 }

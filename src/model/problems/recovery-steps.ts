@@ -6,7 +6,7 @@ import { type Advice, commandStep, losingData, type NextStep } from '../diagnosi
 import { formatUtcTime } from '../iso-time.ts';
 import type { ClusterRecord } from '../record.ts';
 import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
-import { saveSnapshotStep } from './save-snapshot.ts';
+import { saveSnapshotStep, UNKNOWN_SNAPSHOT } from './save-snapshot.ts';
 
 /** The choice between the copies of a service's data: its last backup, and the files on the source of a move. */
 
@@ -80,12 +80,15 @@ type MoveRecord = Pick<BackupsRecord, 'move' | 'services'>;
 
 /** The final snapshot of the last move, however that ended, until its services have been backed up or restored. */
 export function keptSnapshotOf({ move, services }: MoveRecord): string | undefined {
-  if (move?.finalVersion === undefined || (move.phase !== 'over' && move.why === undefined)) return undefined;
+  if (!move || (move.phase !== 'over' && move.why === undefined)) return undefined;
+  const isUnknown = move.finalVersion === undefined;
+  if (isUnknown && (move.why === undefined || !move.finalCopies)) return undefined;
   const isSuperseded = servicesInMove(move).some((name) => {
     const entry = services[name];
     return entry && Math.max(lastGoodOf(entry)?.at ?? 0, entry.swappedAt ?? 0) > (move.stoppedAt ?? 0);
   });
-  return isSuperseded ? undefined : move.copied?.id;
+  if (isSuperseded) return undefined;
+  return isUnknown ? UNKNOWN_SNAPSHOT : move.copied?.id;
 }
 
 /**
@@ -131,3 +134,7 @@ export function describeDivergence(service: string, { node, until, restoredFrom 
   const data = restoredFrom === undefined ? 'other data' : `the restored data of ${formatUtcTime(restoredFrom)}`;
   return `${node} has the writes of ${service} up to ${formatUtcTime(until)}, and the service has since run on ${data}, so either choice loses writes`;
 }
+
+/** Warns that a return may leave the database on a later major version than its files. */
+export const describeLaterUpgrade = (service: string): string =>
+  `The files are from before the major upgrade of ${service}. Unless it runs the version that wrote them after the return, revert its image in the compose file, and confirm that with --as-is`;

@@ -1,10 +1,17 @@
 import { ON_SERVER } from '../commands.ts';
 import { commandStep, type NextStep } from '../diagnosis.ts';
 
-/** Reads the final snapshot of a move, which `skep restore` cannot use. */
+/** Stands for the ID of a final copy that a canceled move had started, and whose result skep did not observe. */
+export const UNKNOWN_SNAPSHOT = 'unknown';
+
+const GUIDE = ' (docs/guides/moves.md#recover-the-final-snapshot)';
+
+/** Reads the final snapshot of a move, which `skep restore` cannot use. If its ID is unknown, the step looks for it instead. */
 export const saveSnapshotStep = (condition: string, snapshot: string): NextStep =>
-  commandStep(
-    `${condition} save that snapshot: `,
-    ON_SERVER.saveSnapshot(snapshot),
-    ' (docs/guides/moves.md#recover-the-final-snapshot)',
-  );
+  snapshot === UNKNOWN_SNAPSHOT
+    ? commandStep(
+        'the canceled move may have uploaded a final copy with later writes. Before you use older data or none, look for that snapshot: ',
+        ON_SERVER.listFinalCopies(),
+        GUIDE,
+      )
+    : commandStep(`${condition} save that snapshot: `, ON_SERVER.saveSnapshot(snapshot), GUIDE);

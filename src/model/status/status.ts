@@ -63,7 +63,7 @@ const move = z.strictObject({
     .string()
     .optional()
     .describe(
-      'The final snapshot of the move; present from its upload until the next backup or restore of its services',
+      'The final snapshot of the move; present from its upload until the next backup or restore of its services. unknown: the move was canceled before skep saw the result of its final copy',
     ),
 });
 

@@ -2,6 +2,7 @@ import { badInput, CliError } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { filledSourcesOf } from '../../model/data/sources.ts';
 import { offerCommand } from '../../model/destructive-commands.ts';
+import { UNKNOWN_SNAPSHOT } from '../../model/problems/save-snapshot.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import {
@@ -24,7 +25,8 @@ export function finishingMoveFrom(
   lostNode: string | undefined,
   { move }: ClusterStatus,
 ): { readonly services: readonly string[]; readonly reason: string } | null {
-  if (!move?.keptSnapshot || move.state !== 'Away' || move.from !== lostNode) return null;
+  const isUploaded = move?.keptSnapshot !== undefined && move.keptSnapshot !== UNKNOWN_SNAPSHOT;
+  if (!isUploaded || move.state !== 'Away' || move.from !== lostNode) return null;
   return {
     services: [move.service, ...(move.with ?? [])],
     reason: `the move of ${move.service} to ${move.to} has not ended, and its final copy has later writes than any backup`,

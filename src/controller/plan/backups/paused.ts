@@ -1,10 +1,11 @@
 import type { BackupsRecord } from '../../../model/data/backups.ts';
-import { isStoppedByMove } from '../../../model/data/move.ts';
+import { isStoppedByMove, type Move } from '../../../model/data/move.ts';
 import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Wait } from '../../../model/plan.ts';
 import type { Step } from '../../../model/step.ts';
+import { isFinishingWithoutSource } from '../moves/failed-source.ts';
 import { cancelMove } from '../moves/move.ts';
-import type { Situation } from '../situation.ts';
+import { isLive, type Situation } from '../situation.ts';
 import { planBackups } from './backups.ts';
 
 /** The plan that restarts services that skep stopped for a backup, restore or move. */
@@ -19,8 +20,8 @@ const RECHECK_MS = 250;
 
 /**
  * Plans the restart of services that a backup, restore or move has stopped, for when skep changes nothing else, such as
- * during a pause. A move is canceled, and a backup or restore continues until its services have started. Null if skep
- * has not stopped any service, or if `planBackups` is needed and has no plan because the swarm is unreachable.
+ * during a pause. A move is canceled if its source can run the services. Any other operation continues until they have
+ * started. Null if skep has not stopped any service, or if `planBackups` is needed and has no plan because the swarm is unreachable.
  */
 export function planStoppedServices(situation: Situation): StoppedServicesPlan | null {
   const { move, work, ...otherFields } = situation.record.backups ?? { services: {} };
@@ -29,7 +30,7 @@ export function planStoppedServices(situation: Situation): StoppedServicesPlan |
   const [service] = isMoving ? [move.service] : [...servicesStoppedBy(otherFields.operation), ...stoppedByLegacyWork];
   if (service === undefined) return null;
   const wait = { what: `${service} is started again`, recheckMs: RECHECK_MS };
-  if (isMoving && move.phase !== 'return')
+  if (isMoving && move.phase !== 'return' && !mayHaveLostSource(move, situation))
     return {
       steps: [],
       nextRecord: { ...otherFields, move: cancelMove(move, situation.now, 'the cluster was paused') },
@@ -44,3 +45,7 @@ export function planStoppedServices(situation: Situation): StoppedServicesPlan |
     }
   );
 }
+
+/** Whether a cancellation could leave the services down, although the repository has their final copy. */
+const mayHaveLostSource = (move: Move, situation: Situation): boolean =>
+  isLive(situation) ? isFinishingWithoutSource(move, situation) : move.finalVersion !== undefined;

@@ -5,6 +5,7 @@ import { isReturn, isUpgrade, type RestoreOperation } from '../../../model/data/
 import { replacedSourcesOf, sourcesOf, without } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { describeProblem } from '../../../model/problem.ts';
+import { describeLaterUpgrade } from '../../../model/problems/recovery-steps.ts';
 import type { Step } from '../../../model/step.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -138,9 +139,7 @@ const describeUpgraded = (
   { record }: LiveSituation,
 ): readonly string[] =>
   stopped.flatMap((name) =>
-    (record.backups?.services[name]?.upgraded?.at ?? 0) > from
-      ? `The files are from before the major upgrade of ${name}. Unless it now runs the version that wrote them, revert its image in the compose file, and confirm that with --as-is.`
-      : [],
+    (record.backups?.services[name]?.upgraded?.at ?? 0) > from ? `${describeLaterUpgrade(name)}.` : [],
   );
 
 /**

@@ -3,7 +3,7 @@ import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts'
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import { nodeNamed } from '../data/users.ts';
-import { isFinishingWithoutSource, isRepeatingFinalCopy } from '../moves/failed-source.ts';
+import { isCopyingBeforeTermination, isFinishingWithoutSource } from '../moves/failed-source.ts';
 import { runningJob } from '../moves/observe-move.ts';
 import type { Node } from '../nodes.ts';
 import { isAborted, maintenanceWindowHold } from '../rollout/pace.ts';
@@ -23,7 +23,7 @@ export function superviseMove(move: Move, situation: LiveSituation): MoveOrder |
   // The switch is observed one reconciliation before the next phase is recorded.
   const service = swarm.services.find(({ name }) => name === move.service);
   if (move.isWhole && service && pinnedNodeFromConstraints(service) === move.to) return undefined;
-  if (isFinishingWithoutSource(move, situation) || isRepeatingFinalCopy(move, situation)) return undefined;
+  if (isFinishingWithoutSource(move, situation) || isCopyingBeforeTermination(move, situation)) return undefined;
   if (!source || hasFailed(source)) return cancel(`${move.from} has failed or is being terminated`);
   if (!destination?.member || hasFailed(destination)) return cancel(`${move.to} has failed or is being removed`);
   if (isDiscarded(destination.member.labels)) return cancel(`${move.to} has the label ${LABEL.data}=discard`);

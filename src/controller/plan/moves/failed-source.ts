@@ -50,12 +50,12 @@ export const isFinishingWithoutSource = (move: Move, situation: LiveSituation): 
   isSourceUnusable(move, situation) && hasFinalCopy(move, situation);
 
 /**
- * Whether a source with a termination notice repeats a final copy that no longer counts. It has seconds or minutes left, so
- * the service must not return to it. The downtime limit applies until the new copy is uploaded.
+ * Whether a source with a termination notice takes the final copy of a service that is already stopped. It has seconds or
+ * minutes left, so the service must not return to it. The downtime limit applies until the copy is uploaded.
  */
-export function isRepeatingFinalCopy({ from, finalVersion }: Move, situation: LiveSituation): boolean {
+export function isCopyingBeforeTermination({ from, stoppedAt }: Move, situation: LiveSituation): boolean {
   const source = memberNamed(from, situation);
-  return finalVersion !== undefined && source?.member?.state === 'ready' && isTerminating(source);
+  return stoppedAt !== undefined && source?.member?.state === 'ready' && isTerminating(source);
 }
 
 /** Why such a move cannot finish. Null while the destination exists: one that is down may return before the source. */

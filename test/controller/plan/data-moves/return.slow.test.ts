@@ -3,10 +3,10 @@ import { ON_SERVER, SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { pinnedNodeFromConstraints } from '../../../../src/model/policy/pinned-node.ts';
 import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
-import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
 import { runAdvice } from '../../../support/run-advice.ts';
 import { app, BACKUPS, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
-import { aShop, DATABASE, FILES } from './shop.ts';
+import { anOperatedShop } from './operated-shop.ts';
+import { DATABASE, FILES } from './shop.ts';
 
 /** What happens between a move's switch and a return to its source, mostly to services that share a volume. */
 
@@ -16,19 +16,10 @@ const db = postgres('rows', labelled(HOME));
 const web = { image: 'app:1', volumes: [mount('uploads'), ROWS], ...labelled(FILES) };
 
 async function aWorker(services: object, count = 1) {
-  const shop = await aShop(services, count);
-  const world = () => shop.sim.worlds.read(shop.sim.cluster) ?? expect.fail('the cluster is gone');
-  const cli = await createCliBeside(shop.sim, { answer: 'yes' });
-  const run = (line: string) => cli.run(...line.split(' ').slice(1));
+  const shop = await anOperatedShop(services, count);
   return {
-    ...{ ...shop, world, run },
-    type: async (line: string) => expect(await run(line), said(cli)).toBe(0),
-    text: () => said(cli).replace(/\s+/g, ' '),
-    service: (name: string) => world().swarms[0]?.services.find((one) => one.name === name) ?? expect.fail(name),
-    async wait(ms: number) {
-      const end = shop.sim.clock.now() + ms;
-      await shop.until(() => shop.sim.clock.now() >= end);
-    },
+    ...shop,
+    service: (name: string) => shop.world().swarms[0]?.services.find((one) => one.name === name) ?? expect.fail(name),
   };
 }
 
@@ -137,7 +128,8 @@ describe('a return', () => {
     await shop.upgradeTo({ db });
     await shop.type(SKEP.restore('demo', 'shop_db'));
     await shop.type(shop.back('shop_db'));
-    expect(shop.text()).toContain('from before the major upgrade of shop_db');
+    // In the prompt, and in the result.
+    expect(shop.text().match(/from before the major upgrade of shop_db/g)).toHaveLength(2);
     shop.commit('second', {}, {}, { db: { ...db, image: 'postgres:16' } });
     await shop.until(() => shop.status().stacks?.[0]?.state === 'Held');
     const because = shop.status().stacks?.[0]?.because ?? '';
