@@ -50,7 +50,9 @@ const serviceSchema = z.object({
   /** The node to which a move, a return or another service's restore took the data. Omitted once a good backup has followed. */
   movedTo: optional(z.string()),
   /** Why the last attempt failed, and how many failed in a row. */
-  failed: optional(z.object({ at: z.number(), why: z.string(), count: z.int(), isRepositoryFull: flag })),
+  failed: optional(
+    z.object({ at: z.number(), why: z.string(), count: z.int(), isRepositoryFull: flag, isUnobserved: flag }),
+  ),
   /** The last successful restore test, with the row counts of the largest tables. */
   proof: optional(
     z.object({

@@ -189,6 +189,8 @@ export interface DataResult {
   readonly problem: string | null;
   /** True if the work was interrupted by something unrelated, so a retry may succeed. */
   readonly isCut?: true;
+  /** The controller has given the work up, because its node is ready but does not respond to calls for data work. */
+  readonly isUnobserved?: true;
   /** The repository keeps rejecting uploads, as it does when its disk is full. */
   readonly isRepositoryFull?: true;
   /** A container uses the sources, so nothing was touched. The work can be repeated once that container has stopped. */

@@ -2,12 +2,12 @@ import { pinnedNodeFromConstraints } from '../policy/pinned-node.ts';
 import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterRecord } from '../record.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
-import { userOf } from './data-users.ts';
+import { backsUp, isBackedUpByAny, userOf } from './data-users.ts';
 import type { ObservedData } from './data-work.ts';
 import { recordedCopies } from './legacy-volumes.ts';
 import { type Move, servicesInMove } from './move.ts';
 import type { ReplacedBy } from './replaced-data.ts';
-import type { VolumeCopy } from './volumes.ts';
+import { copiesOfSources, type VolumeCopy } from './volumes.ts';
 
 /** The files that the source of an unverified move has set aside, and to which their services can return. */
 export interface MoveSource {
@@ -107,10 +107,11 @@ export function moveSourceOf(
   const until = unfinished ? (unfinished.stoppedAt ?? unfinished.since) : (unverified?.stoppedAt ?? unverified?.at);
   if (!disk || until === undefined) return null;
   const users = services.filter(({ localData }) => localData.includes(source));
-  const restore = users
-    .flatMap(({ name }) => backups?.services[name]?.aside ?? [])
-    .find(({ at = 0, setup }) => at > until && !setup);
-  const isReplaced = inPlace ? inPlace.dataOn === '' || restore !== undefined : unverified?.to === '';
+  const restoreAmong = (views: readonly ServiceView[]) =>
+    views.flatMap(({ name }) => backups?.services[name]?.aside ?? []).find(({ at = 0, setup }) => at > until && !setup);
+  const isReplaced = inPlace ? inPlace.dataOn === '' || restoreAmong(users) !== undefined : unverified?.to === '';
+  // The restore of a service that only mounts the volume puts no data into it.
+  const restore = restoreAmong(users.filter((user) => backsUp(userOf(user), source)));
   const isDiverged = !isEnding && (isReplaced || users.some(({ displaced }) => displaced));
   return {
     node: disk.node,
@@ -125,11 +126,26 @@ export function moveSourceOf(
  * Whether skep cannot observe its data work on this node. A move back from there would wait without a limit, and a return
  * would wait for that move.
  */
-export const refusesDataWork = (
+export function refusesDataWork(
   hostname: string,
   { backups }: Pick<ClusterRecord, 'backups'>,
   data: ObservedData | undefined,
-): boolean => data?.helper.ok === false && (backups?.operation?.node ?? backups?.work?.machine) === hostname;
+): boolean {
+  const { operation, work, services = {} } = backups ?? {};
+  if (data?.helper.ok === false && (operation?.node ?? work?.machine) === hostname) return true;
+  return Object.values(services).some(({ failed, movedTo }) => failed?.isUnobserved && movedTo === hostname);
+}
+
+/** The service's volumes that no backup has, and whose files are on the source of an unverified move. */
+export const unsavedMovedVolumesOf = (
+  { localData }: Pick<ServiceView, 'localData'>,
+  copies: readonly VolumeCopy[],
+  services: readonly ServiceView[],
+): readonly string[] =>
+  localData.filter(
+    (source) =>
+      copiesOfSources(copies, [source]).some(({ unverified }) => unverified) && !isBackedUpByAny(services, source),
+  );
 
 /** The source with the latest writes of the service. There are several after consecutive moves. */
 export const latestSourceOf = (service: string, sources: readonly (MoveSource | null)[]): MoveSource | undefined =>

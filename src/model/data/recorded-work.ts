@@ -72,6 +72,8 @@ export const workSchema = z.object({
   service: z.string(),
   act: actionSchema,
   at: z.number(),
+  /** For an operation that has stopped no service: since when every attempt to observe the work has failed. */
+  unobservedSince: z.exactOptional(z.number()),
   /** The result is recorded, and only the container remains to be removed. */
   isOver: flag,
   /** Written by skep 0.6 only: an operator requested this backup. */

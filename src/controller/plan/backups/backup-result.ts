@@ -28,10 +28,11 @@ export function withFailedBackup(
   entry: ServiceBackupRecord,
   why: string,
   now: number,
-  isRepositoryFull?: true,
+  { isRepositoryFull, isUnobserved }: Partial<DataResult> = {},
 ): ServiceBackupRecord {
   const count = (entry.failed?.count ?? 0) + 1;
-  return { ...entry, failed: { at: now, why, count, ...(isRepositoryFull && { isRepositoryFull }) } };
+  const cause = { ...(isRepositoryFull && { isRepositoryFull }), ...(isUnobserved && { isUnobserved }) };
+  return { ...entry, failed: { at: now, why, count, ...cause } };
 }
 
 /**
@@ -48,7 +49,7 @@ export function afterBackup(
   now: number,
 ): ServiceBackupRecord {
   const { made, problem } = result;
-  if (problem !== null) return withFailedBackup(previous, problem, now, result.isRepositoryFull);
+  if (problem !== null) return withFailedBackup(previous, problem, now, result);
   if (!made) return withFailedBackup(previous, 'the repository does not list the new snapshot', now);
   const snapshots = (result.backups ?? []).filter(({ marks }) => !marks.includes(TAG.moving));
   const earlier = snapshots.filter(({ id }) => id !== made.id);

@@ -1,5 +1,6 @@
 import type { BackupMethod } from '../../../model/data/backup-method.ts';
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import type { DataResult } from '../../../model/data/data-work.ts';
 import type { BackupOperation, RequestRef } from '../../../model/data/operation.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { TAG } from '../../../model/data/snapshot.ts';
@@ -139,7 +140,7 @@ export function advanceBackup(operation: BackupOperation, input: PhaseInput): Tr
   if (operation.phase === 'stop') return stop(operation, service, input);
   if (operation.phase === 'precopy') {
     if (result === null) return {};
-    if (result.problem !== null) return fail(operation, result.problem, input);
+    if (result.problem !== null) return fail(operation, result.problem, input, result);
     const stopping = { replicas: service.replicas ?? 1, stoppedAt: situation.now };
     return { next: { ...operation, ...stopping, phase: 'stop', since: situation.now }, work: null };
   }
@@ -198,10 +199,15 @@ function resume(operation: BackupOperation, service: ServiceView | undefined, no
 }
 
 /** Ends the backup as failed, and records the reason. A service that was stopped for it is started first. */
-const fail = (operation: BackupOperation, reason: string, { situation: { now }, entry }: PhaseInput): Transition => ({
+const fail = (
+  operation: BackupOperation,
+  reason: string,
+  { situation: { now }, entry }: PhaseInput,
+  result?: DataResult,
+): Transition => ({
   next: afterSnapshot(operation, now, reason),
   work: null,
-  entry: withFailedBackup(entry, reason, now),
+  entry: withFailedBackup(entry, reason, now, result),
 });
 
 /**

@@ -10,7 +10,7 @@ import {
 import { pendingRequests } from '../../../model/data/requests.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
-import { cleanupWorkSteps, startWorkSteps, workResultOf } from '../data-work.ts';
+import { cleanupWorkSteps, startWorkSteps, withUnobservedSince, workResultOf } from '../data-work.ts';
 import { isMoveInProgress, planMoves, repeatAside, startRolloutMove, withoutEmptied } from '../moves/moves.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { afterOldContainers } from './after-exit.ts';
@@ -114,7 +114,7 @@ function currentBackupsRecord(situation: LiveSituation): BackupsRecord {
  * a confirmed major upgrade, services that need not await a restore any longer, routine work, and a rollout's move.
  */
 function decide(backups: BackupsRecord, situation: LiveSituation, order?: MoveOrder): BackupsDecision {
-  if (backups.operation) return advanceOperation(backups, backups.operation, situation);
+  if (backups.operation) return advanceOperation(withObservedWork(backups, situation), backups.operation, situation);
   const { work, ...idle } = backups;
   const movePlan = planMoves(situation, order);
   if (movePlan) return { ...movePlan, nextRecord: { ...idle, ...movePlan.nextRecord } };
@@ -157,6 +157,16 @@ function decide(backups: BackupsRecord, situation: LiveSituation, order?: MoveOr
   return ordered
     ? { steps: [], nextRecord: { ...backups, ...ordered }, requeueAfterMs: POLL_MS.next }
     : { steps: [], nextRecord: backups, requeueAfterMs: idleMs(backups, situation) };
+}
+
+/**
+ * Limits the wait for work that cannot be observed, because it blocks all other work in the cluster. Work on the data of a
+ * stopped service may be changing that data, so it has limits of its own.
+ */
+function withObservedWork(backups: BackupsRecord, situation: LiveSituation): BackupsRecord {
+  const { work, operation } = backups;
+  const mayChangeData = operation?.phase === 'swap' || servicesStoppedBy(operation).length > 0;
+  return work && !mayChangeData ? { ...backups, work: withUnobservedSince(work, situation) } : backups;
 }
 
 /** Backups that take longer than their interval are always due, so those of one service delay a rollout's move only once. */

@@ -6,7 +6,6 @@ import { pendingRequests } from '../../../model/data/requests.ts';
 import type { VolumeCopy } from '../../../model/data/volumes.ts';
 import { sha256 } from '../../../model/hash.ts';
 import { formatUtcTime, fromIsoTime } from '../../../model/iso-time.ts';
-import { describeProblem } from '../../../model/problem.ts';
 import { isDestroyed } from '../../../model/problems/lost-data-node.ts';
 import { describeDivergence } from '../../../model/problems/recovery-steps.ts';
 import { type HttpCheck, isCheckDown, withoutCertificateFaults } from '../../../model/sites/http-check.ts';
@@ -147,7 +146,7 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
     ...(lateStart ? [{ why: lateStart, hasFailed: true }] : []),
     ...(why === null ? [] : [{ why, hasFailed: isOverdue }]),
     ...(recorded.needsNoProof ? [] : group).flatMap(
-      (service) => missingBackupOf(service, to, recorded.at, isOverdue, situation) ?? [],
+      (service) => missingBackupOf(service, to, recorded.at, situation) ?? [],
     ),
     ...(isRestorePending(files, situation) ? [{ why: 'a restore or a return is pending', hasFailed: false }] : []),
   ];
@@ -268,8 +267,7 @@ function missingBackupOf(
   service: ServiceView,
   to: string,
   movedAt: number,
-  isOverdue: boolean,
-  { record, desired, swarm, data }: LiveSituation,
+  { record, desired, swarm }: LiveSituation,
 ): Shortfall | null {
   const { name } = service;
   const { good, movedTo, failed, shrunk } = record.backups?.services[name] ?? {};
@@ -283,8 +281,5 @@ function missingBackupOf(
   if (obstacle) return failure(`${name} cannot be backed up from ${to}: ${obstacle}`);
   if (failed && failed.at >= movedAt) return failure(`the backup of ${name} from ${to} failed: ${failed.why}`);
   if (shrunk?.node === to) return failure(`the backup of ${name} from ${to} has less than half of the previous size`);
-  // A backup may take hours, but one that skep cannot observe fails only after a day.
-  if (isOverdue && record.backups?.work?.service === name && data && !data.helper.ok)
-    return failure(`skep cannot observe the backup of ${name} from ${to}: ${describeProblem(data.helper.problem)}`);
   return { why: `${name} has not been backed up from ${to} yet`, hasFailed: false };
 }

@@ -1,9 +1,9 @@
-import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import { type Move, servicesInMove } from '../../../model/data/move.ts';
 import { clearedBy } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import { describeProblem } from '../../../model/problem.ts';
+import { describeUnobserved, MAX_UNOBSERVED_MS, withUnobservedSince } from '../data-work.ts';
 import type { LiveSituation } from '../situation.ts';
 
 /**
@@ -11,8 +11,6 @@ import type { LiveSituation } from '../situation.ts';
  * in the cluster. skep cannot measure the progress of a copy, so a running container counts as progress.
  */
 
-/** Longer than a reboot, or a restart of an engine or of sshd. */
-const MAX_UNOBSERVED_MS = 10 * 60_000;
 /** The same limit as for a backup. */
 const MAX_PHASE_MS = 86_400_000;
 /** Longer than a usual `stop_grace_period`. */
@@ -23,12 +21,8 @@ const isUnattended = ({ rollout, phase }: Move): boolean =>
   rollout !== undefined || phase === 'aside' || phase === 'tidy';
 
 /** The move with the result of this reconciliation's attempt to observe its work. The same object if nothing changes. */
-export function withObservation(move: Move, { record, data, now }: LiveSituation): Move {
-  if (!isUnattended(move) || !record.backups?.work || !data) return move;
-  const { unobservedSince, ...observed } = move;
-  if (data.helper.ok) return unobservedSince === undefined ? move : observed;
-  return unobservedSince === undefined ? { ...move, unobservedSince: now } : move;
-}
+export const withObservation = (move: Move, situation: LiveSituation): Move =>
+  isUnattended(move) && situation.record.backups?.work ? withUnobservedSince(move, situation) : move;
 
 /**
  * Why the move no longer waits for its phase, or null. `unobservedSince` outlasts a cancellation, so the cleanup on a
@@ -41,10 +35,8 @@ export function reasonToStopWaiting(move: Move, isAborted: boolean, situation: L
   if (!isUnattended(move)) return null;
   if (!work) return now - since >= MAX_PHASE_MS ? `its phase ${move.phase} did not end within a day` : null;
   if (data && !data.helper.ok && unobservedSince !== undefined) {
-    const cause = describeProblem(data.helper.problem);
-    if (now - unobservedSince >= MAX_UNOBSERVED_MS)
-      return `skep could not observe the work on ${work.machine} for ${describeDuration(MAX_UNOBSERVED_MS)}: ${cause}`;
-    if (isAborted) return `skep cannot observe the work on ${work.machine}: ${cause}`;
+    if (now - unobservedSince >= MAX_UNOBSERVED_MS) return describeUnobserved(work, data.helper.problem);
+    if (isAborted) return `skep cannot observe the work on ${work.machine}: ${describeProblem(data.helper.problem)}`;
   }
   return now - since >= MAX_PHASE_MS ? `the work on ${work.machine} did not finish within a day` : null;
 }

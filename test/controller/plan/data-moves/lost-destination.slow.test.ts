@@ -791,10 +791,10 @@ describe('a major upgrade on the destination', () => {
 });
 
 describe('a destination that refuses data work after the switch', () => {
-  it('is held after three periods, and verifies the move once its backup works', async () => {
+  it('is held after ten minutes, and verifies the move once its backup works', async () => {
     const shop = await afterSwitch();
     await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.to as MachineId);
-    await shop.wait(7 * 60_000);
+    await shop.wait(11 * 60_000);
     expect(shop.hold()?.why).toContain('Permission denied');
     // A move back would wait for the same node, and block the return.
     expect(shop.hold()?.nextSteps?.map(({ command }) => command)).not.toContain(
