@@ -116,12 +116,12 @@ async function reportResult(
 export function describeLastMove(service: string, { move }: ClusterStatus): string {
   const isMoving =
     (move?.state === 'Away' || move?.state === 'Copying') && [move.service, ...(move.with ?? [])].includes(service);
-  return printable(describeWithoutController(service, isMoving ? move : undefined));
+  return printable(isMoving ? describeWithoutController(service, move) : `No move of ${service} was in progress.`);
 }
 
 /** A controller can exit between an update of the service and its next status, so this is the last known state. */
 function describeWithoutController(service: string, move: Move | undefined): string {
-  if (!move) return `The move has not started, and skep has not stopped ${service}.`;
+  if (!move) return `The move has not started, so it has not stopped ${service}.`;
   return move.state === 'Away'
     ? `${service} was last reported as stopped, and without a controller it can stay stopped, also past --max-downtime.`
     : `${service} was last reported as running on ${move.from}, and the move does not proceed.`;

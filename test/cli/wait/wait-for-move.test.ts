@@ -64,7 +64,7 @@ it.each([
 
 it.each([
   ['db', 'was last reported as stopped'],
-  ['other', 'skep has not stopped other'],
+  ['other', 'No move of other was in progress'],
 ])('a command that finds no controller says whether %s is stopped', async (service, text) => {
   const { dir, context, stderr } = await createCliHarness();
   const askedAt = new Date(NOW).toISOString();
