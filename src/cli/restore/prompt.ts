@@ -185,10 +185,7 @@ function describeSourceFiles(cluster: string, service: string, source: MoveSourc
   return `${files}${comparison}. To lose fewer writes, answer no and run: ${command}`;
 }
 
-/**
- * Warns of the volumes that moved with the service and that no backup has, while the source of that move has their files.
- * One that is still in use on another node has later files there, so the source is then no better target.
- */
+/** Warns of the volumes that moved with the service and that no backup has, unless they are in use on the target. */
 export function unsavedFilesSteps(status: ClusterStatus, { backup, to }: PlannedRestore): readonly string[] {
   const source = latestSourceOf(backup.service, moveSourcesIn(status.volumes));
   const volumes = (status.volumes ?? []).flatMap(({ name, node, moveSource }) =>
@@ -198,12 +195,8 @@ export function unsavedFilesSteps(status: ClusterStatus, { backup, to }: Planned
   const nodeUsing = (volume: string) => inUse.find(({ name }) => name === volume)?.node;
   const unsaved = volumes.filter((name) => !isBackedUpByAny(observedServices(status), name) && nodeUsing(name) !== to);
   if (!source || unsaved.length === 0) return [];
-  const advice =
-    to === source.node || unsaved.some(nodeUsing)
-      ? ''
-      : `. To restore next to those files, answer no and use --to ${source.node}`;
   return [
-    `Do not restore ${unsaved.join(', ')}, which no backup has: services may start without the files that the move left on ${source.node}${advice}`,
+    `Do not restore ${unsaved.join(', ')}, which no backup has. The move left its files on ${source.node}. ${backup.service} starts without them, and a service without backups waits until you return to those files or delete them`,
   ];
 }
 

@@ -153,7 +153,7 @@ export const backupNotices = (
       }
       const node = pinOf(service);
       const isLost = node !== null && !isUp(node, view) && service.replicas !== 0;
-      const backup = lastBackupOfData(service, view.services, backups);
+      const backup = lastBackupOfData(service, view.services, backups, recordedCopies(machines.record, view.services));
       return isLost ? dataNodeNotice(cluster, service.name, node, backup?.at, view, machines) : [];
     }),
   ];

@@ -1,9 +1,11 @@
 import { SKEP } from '../commands.ts';
 import { type BackupsRecord, lastGoodOf, type RecordedSnapshot } from '../data/backups.ts';
 import { servicesInMove } from '../data/move.ts';
-import type { MoveSource } from '../data/move-source.ts';
+import { type MoveSource, unsavedMovedVolumesOf } from '../data/move-source.ts';
+import type { VolumeCopy } from '../data/volumes.ts';
 import { type Advice, commandStep, losingData, type NextStep } from '../diagnosis.ts';
 import { formatUtcTime } from '../iso-time.ts';
+import { isAwaitingRestore, pinnedNodeFromConstraints } from '../policy/pinned-node.ts';
 import type { ClusterRecord } from '../record.ts';
 import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
 import { saveSnapshotStep, UNKNOWN_SNAPSHOT } from './save-snapshot.ts';
@@ -16,14 +18,25 @@ export interface LastBackup {
   readonly at: number;
 }
 
-/** The last good backup of the service, or else of one that shares a volume with it. A restore starts them together. */
+/**
+ * The last good backup of the service, or else of one that shares a volume with it and has not left its node. A restore starts
+ * them together, unless the service would then wait for a return.
+ */
 export function lastBackupOfData(
-  { name, localData }: ServiceView,
+  service: ServiceView,
   services: readonly ServiceView[],
   backups: BackupsRecord | undefined,
+  copies: readonly VolumeCopy[],
 ): RecordedSnapshot | undefined {
-  const sharers = services.filter((other) => other.localData.some((source) => localData.includes(source)));
-  return [{ name }, ...sharers].map((user) => backups?.services[user.name]?.good).find(Boolean);
+  const own = backups?.services[service.name]?.good;
+  if (own || unsavedMovedVolumesOf(service, copies, services).length > 0) return own;
+  const pin = pinnedNodeFromConstraints(service);
+  const hasLeft = (other: ServiceView): boolean =>
+    !isAwaitingRestore(other) && (pinnedNodeFromConstraints(other) ?? pin) !== pin;
+  return services
+    .filter((other) => !hasLeft(other) && other.localData.some((source) => service.localData.includes(source)))
+    .map(({ name }) => backups?.services[name]?.good)
+    .find(Boolean);
 }
 
 /**

@@ -1,7 +1,5 @@
 import { lastGoodOf, type RecordedSnapshot, type ServiceBackupRecord } from '../../../model/data/backups.ts';
-import { isBackedUpByAny } from '../../../model/data/data-users.ts';
 import { localSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
-import { copiesOfSources } from '../../../model/data/volumes.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import { withoutPin } from '../../../model/policy/pin.ts';
 import {
@@ -14,7 +12,6 @@ import {
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks } from '../drains/placement.ts';
-import { servicesSharingVolumes } from '../moves/may-move.ts';
 import type { LiveSituation } from '../situation.ts';
 
 /** Locates the node that holds a service's data, and the target node of a restore. */
@@ -112,8 +109,7 @@ function pinnedDataNodeOf(service: ServiceView, { record }: LiveSituation): stri
 
 /**
  * The default target of a restore: the node of the service or of one that shares its volumes, else the node of the backup, else
- * the source of a move that has files without a backup, else the eligible node with the most free disk space. Null if no node
- * can run all of these services.
+ * the eligible node with the most free disk space. Null if no node can run all of these services.
  */
 export function restoreTarget(
   service: ServiceView,
@@ -137,19 +133,5 @@ export function restoreTarget(
         : [],
     )
     .sort((a, b) => b.free - a.free || Number(a.isManager) - Number(b.isManager));
-  const hostnames = eligible.map(({ hostname }) => hostname);
-  const preferred = [backedUpOn, ...nodesWithUnsavedFiles(service, situation), ...hostnames];
-  return preferred.find((hostname) => hostname !== null && hostnames.includes(hostname)) ?? null;
-}
-
-/**
- * The sources of unverified moves, the latest first, that have files of the service or its sharers which no backup has.
- * Their services wait for a return on such a node, and would start empty on any other.
- */
-function nodesWithUnsavedFiles(service: ServiceView, { swarm, copies }: LiveSituation): readonly string[] {
-  const volumes = servicesSharingVolumes(service, swarm).flatMap(({ localData }) => localData);
-  return copiesOfSources(copies, volumes)
-    .filter(({ source, unverified }) => unverified && !isBackedUpByAny(swarm.services, source))
-    .sort((a, b) => (b.unverified?.stoppedAt ?? 0) - (a.unverified?.stoppedAt ?? 0))
-    .flatMap(({ disk }) => disk?.node ?? []);
+  return (eligible.find(({ hostname }) => hostname === backedUpOn) ?? eligible[0])?.hostname ?? null;
 }

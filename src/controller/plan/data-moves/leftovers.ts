@@ -108,7 +108,9 @@ function outdatedCopyOf(copy: VolumeCopy, removal: Advice, situation: LiveSituat
   const obstacle = `${name} may be the only copy of its data, because ${nodes.join(', ')} is unreachable or no longer has that data`;
   if (!service) return { obstacle, steps: [] };
   // `--lost-node` does not apply to a node that has lost only the volume.
-  const good = current.some(isReachable) ? undefined : lastBackupOfData(service, swarm.services, record.backups);
+  const good = current.some(isReachable)
+    ? undefined
+    : lastBackupOfData(service, swarm.services, record.backups, copies);
   const backup = good && { node: nodes[0] ?? '', at: good.at };
   const condition = `if the data on ${nodes.join(', ')} is permanently lost`;
   return {

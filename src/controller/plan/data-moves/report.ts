@@ -1,7 +1,12 @@
 import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
 import { lastGoodOf } from '../../../model/data/backups.ts';
 import type { Move } from '../../../model/data/move.ts';
-import { latestSourceOf, moveSourceOf, refusesDataWork } from '../../../model/data/move-source.ts';
+import {
+  latestSourceOf,
+  moveSourceOf,
+  refusesDataWork,
+  unsavedMovedVolumesOf,
+} from '../../../model/data/move-source.ts';
 import { replacedIdOf, replacedKeyOf } from '../../../model/data/replaced-data.ts';
 import { isCurrent } from '../../../model/data/volumes.ts';
 import { type Advice, clearedBy, commandStep, safestFirst } from '../../../model/diagnosis.ts';
@@ -134,6 +139,10 @@ export function verificationReport(
     files.node !== from && files.services.includes(service) ? [[files.node, files] as const] : [],
   );
   const otherReturns = [...new Map(otherSources).values()].map((files) => returnStep('or', cluster, service, files));
+  const copiesOnSource = situation.copies.filter(({ disk }) => disk?.node === from);
+  const localData = copiesOnSource.map((copy) => copy.source);
+  const unsaved = unsavedMovedVolumesOf({ localData }, copiesOnSource, situation.swarm.services);
+  const including = unsaved.length > 0 ? `, including those of ${unsaved.join(', ')}, which no backup has` : '';
   return {
     reason: 'LocalDataHeld',
     what: action,
@@ -146,7 +155,7 @@ export function verificationReport(
       ...otherReturns.filter(({ command }) => remedies.every((step) => step.command !== command)),
       aside
         ? commandStep(
-            `or delete the files on ${from} permanently: `,
+            `or delete the files on ${from} permanently${including}: `,
             SKEP.removeReplaced(cluster, replacedIdOf(source, replacedKeyOf(aside))),
           )
         : commandStep(`to find the files on ${from}, run `, SKEP.listReplaced(cluster)),

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
+import { problemsOf } from '../../../../src/model/problems/collect.ts';
 import { app, BACKUPS, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
 import { anOperatedShop } from './operated-shop.ts';
 import { FILES } from './shop.ts';
@@ -105,7 +106,7 @@ describe('a restore of only some volumes of a move', () => {
     expect(shop.status().notices?.find(({ kind }) => kind === 'MoveDiverged')?.subject?.name).toBe('shop_db');
   });
 
-  it('goes to the source by default, where a service without backups waits for its files', async () => {
+  it('leaves a service without backups waiting for its files, also on another node than the source', async () => {
     const shop = await aWorker({ db, web: { ...web, ...labelled({ ...HOME, 'skep.backup': 'none' }) } }, 3);
     const first = shop.status().backups?.[0]?.node;
     const [lost = '', source = ''] = shop.first.filter((id) => id.includes('web') && id !== first);
@@ -115,7 +116,7 @@ describe('a restore of only some volumes of a move', () => {
     }
     await shop.sim.acts.removeMachine(shop.sim.cluster, lost as MachineId);
     await shop.wait(60_000);
-    await shop.type(SKEP.restoreLostNode('demo', lost));
+    await shop.type(`${SKEP.restoreLostNode('demo', lost)} --to ${first}`);
     await shop.wait(10_000);
     expect.soft(shop.text()).toContain('Do not restore shop_uploads, which no backup has');
     expect.soft(shop.running()).toEqual(['shop_db']);
@@ -126,7 +127,7 @@ describe('a restore of only some volumes of a move', () => {
     expect(shop.running()).toHaveLength(2);
   });
 
-  it('is not sent to the source while the destination has the files without backups', async () => {
+  it('warns of no files without backups while the destination has them', async () => {
     const shop = await aWorker({ db, web: { ...web, ...labelled({ ...HOME, 'skep.backup': 'none' }) } });
     shop.commit('second');
     await shop.untilPhase('over');
@@ -148,6 +149,48 @@ describe('a restore of only some volumes of a move', () => {
       expect(await shop.run(SKEP.undoRestore('demo', 'shop_web'))).toBe(1);
     },
   );
+});
+
+describe('a volume without backups that the database mounts too', () => {
+  it('is not mistaken for data that a later backup of the database has', async () => {
+    const unsaved = app('uploads', labelled({ ...HOME, 'skep.backup': 'none' }));
+    const shop = await aWorker({ db: { ...db, volumes: [...db.volumes, mount('uploads', '/import')] }, web: unsaved });
+    shop.commit('second');
+    await shop.untilPhase('over');
+    const { from = '', to = '' } = shop.backups()?.move ?? {};
+    await shop.until(() => shop.backups()?.services.shop_db?.good?.node === to);
+    await shop.sim.acts.removeMachine(shop.sim.cluster, to as MachineId);
+    await shop.wait(60_000);
+    const down = problemsOf(shop.status()).find(
+      (one) => one.reason === 'ServiceDown' && one.subject?.name === 'shop_web',
+    );
+    expect.soft(down?.nextSteps?.[0]?.command).toBe(SKEP.returnToSource('demo', 'shop_web', from));
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    await shop.wait(60_000);
+    expect.soft(shop.running()).toEqual(['shop_db']);
+    const uploads = shop.status().volumes?.find(({ name, moveSource }) => name === 'shop_uploads' && moveSource);
+    expect.soft(uploads?.moveSource).not.toHaveProperty('restoredFrom');
+    expect.soft(shop.status().holds[0]?.nextSteps?.at(-1)?.text).toContain('shop_uploads, which no backup has');
+    // The manual's way to keep both copies.
+    const later = shop.status().backups?.[0]?.restored;
+    await shop.type(SKEP.returnToSource('demo', 'shop_web', from));
+    await shop.type(SKEP.restore('demo', 'shop_db', later));
+    expect(shop.running()).toHaveLength(2);
+  });
+});
+
+describe('a sharer that --exclude leaves on the lost node', () => {
+  it('is not advised to restore the service that has left it', async () => {
+    const worker = app('uploads', labelled({ ...HOME, 'skep.backup': 'none' }));
+    const volumes = [mount('uploads'), mount('assets', '/assets')];
+    const shop = await aWorker({ worker, web: { ...app('uploads', labelled(FILES)), volumes } });
+    await shop.loseDestination();
+    await shop.type(`${SKEP.restore('demo', 'shop_web')} --exclude shop_uploads`);
+    await shop.wait(60_000);
+    const down = problemsOf(shop.status()).find(({ reason }) => reason === 'ServiceDown');
+    await shop.type(down?.nextSteps?.[0]?.command ?? '');
+    expect(shop.running()).toHaveLength(2);
+  });
 });
 
 describe('a return that completes the unseen swap of another service', () => {

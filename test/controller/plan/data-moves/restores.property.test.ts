@@ -40,6 +40,11 @@ const STACKS: readonly (readonly [string, object, readonly string[]])[] = [
     { db: { ...db, volumes: [...db.volumes, UPLOADS] }, web: app(FILES, UPLOADS) },
     ['shop_db shop_uploads'],
   ],
+  [
+    'a database that mounts uploads without backups',
+    { db: { ...db, volumes: [...db.volumes, UPLOADS] }, web: app(UNSAVED, UPLOADS) },
+    ['shop_db shop_uploads'],
+  ],
   ['a subset of volumes', { worker: app(FILES, UPLOADS), web: app(FILES, UPLOADS, ASSETS) }, []],
   ['overlapping volumes', { web: app(FILES, UPLOADS, ASSETS), worker: app(FILES, UPLOADS, QUEUE) }, []],
 ];
@@ -120,11 +125,7 @@ describe('drawn restores after a move', () => {
         typed.push(line);
         const hasSucceeded = await shop.succeeds(line);
         await shop.wait(10_000);
-        // A volume without backups starts empty on any node but the source, after a warning.
-        const unsaved = shop.text().includes('Do not restore shop_uploads') ? ['shop_web shop_uploads'] : [];
-        const isElsewhere = commands.some(({ kind }) => kind === 'restore elsewhere');
-        const allowed = [...mayBeEmpty, ...(isElsewhere ? unsaved : [])];
-        expect(allowed, typed.join('\n')).toEqual(expect.arrayContaining(shop.emptyMounts()));
+        expect(mayBeEmpty, typed.join('\n')).toEqual(expect.arrayContaining(shop.emptyMounts()));
         return hasSucceeded;
       }
       for (const [index, command] of commands.entries()) {

@@ -170,7 +170,7 @@ function describePinnedWait(
     name,
     copies.map((copy) => moveSourceOf(copy, record, services)),
   );
-  const good = lastBackupOfData(service, services, record.backups);
+  const good = lastBackupOfData(service, services, record.backups, copies);
   const backup = good && { node: pinnedNode, at: good.at };
   const recovery = recoverySteps(ifLost, record.cluster, name, backup, source);
   const movedCopies = movedCopiesAdvice(name, record.backups, source, members);
