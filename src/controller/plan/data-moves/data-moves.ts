@@ -85,9 +85,13 @@ function planTurn(situation: LiveSituation, input: DataTurnInput): DataMovesPlan
   const report = waiting && verificationReport(verifications, waiting, `replace ${waiting.machine.id}`, situation);
   if (report && !('reason' in report)) return { ...unchanged, waits: [report] };
   if (report) {
-    // Only an operator ends the verification of a move whose data was replaced, so a new node would stay empty until then.
-    const begun = verifications.some(({ files }) => files.isDiverged) ? begunSourceOf(sources, rollout) : undefined;
-    const empty = begun && (leavingDestinationOf(begun) ?? emptyDestinationOf(begun, situation));
+    // A new node would stay empty until an operator acts, unless its own source's data may yet be restored there.
+    const begun = begunSourceOf(sources, rollout);
+    const isNeeded =
+      begun &&
+      verifications.some(({ from }) => from === hostnameOf(begun.node)) &&
+      !verifications.some(({ files }) => files.isDiverged);
+    const empty = begun && !isNeeded && (leavingDestinationOf(begun) ?? emptyDestinationOf(begun, situation));
     return { ...unchanged, holds: [report], ...(empty && { unneeded: empty }) };
   }
   return planSources(sources, { ...input, rollout }, situation);
