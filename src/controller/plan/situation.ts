@@ -117,7 +117,7 @@ export function situationOf(
   );
   const copies = recordedCopies(record, listedSwarm?.services);
   const afterMoves = withoutEmptiedVolumes(
-    withMoveSources(observedInfrastructure, listedSwarm, copies),
+    withMoveSources(observedInfrastructure, listedSwarm, copies, record.backups?.move),
     listedSwarm,
     copies,
     record.backups?.move,

@@ -87,6 +87,13 @@ function returningServicesOf(
   return [...group];
 }
 
+/** Whether the move is setting the copy aside, or has just done so. The record has `unverified` only afterwards. */
+export const isBeingSetAside = ({ source, disk }: VolumeCopy, move: Move | undefined): boolean =>
+  move !== undefined &&
+  (move.phase === 'aside' || move.emptied === move.from) &&
+  move.from === disk?.node &&
+  move.sources.includes(source);
+
 /** Null unless the copy is on the source of an unverified move, or of one that has yet to set its files aside. */
 export function moveSourceOf(
   copy: VolumeCopy,
@@ -97,12 +104,7 @@ export function moveSourceOf(
   const { backups, spec } = record;
   const { move } = backups ?? {};
   const inPlace = moveThatLeftInPlace(copy, record, services);
-  const isEnding =
-    move !== undefined &&
-    (move.phase === 'aside' || move.emptied === move.from) &&
-    move.from === disk?.node &&
-    move.sources.includes(source) &&
-    !usesExistingMachines(spec.spec.provider);
+  const isEnding = isBeingSetAside(copy, move) && !usesExistingMachines(spec.spec.provider);
   const unfinished = isEnding ? move : inPlace;
   const until = unfinished ? (unfinished.stoppedAt ?? unfinished.since) : (unverified?.stoppedAt ?? unverified?.at);
   if (!disk || until === undefined) return null;
@@ -113,10 +115,13 @@ export function moveSourceOf(
   // The restore of a service that only mounts the volume puts no data into it.
   const restore = restoreAmong(users.filter((user) => backsUp(userOf(user), source)));
   const isDiverged = !isEnding && (isReplaced || users.some(({ displaced }) => displaced));
+  const returning = unfinished
+    ? [...new Set([...users, ...servicesAfter(unfinished, services)])]
+    : returningServicesOf(copy, users, record, services);
   return {
     node: disk.node,
     until,
-    services: returningServicesOf(copy, users, record, services).map(({ name }) => name),
+    services: returning.map(({ name }) => name),
     isDiverged,
     ...(isDiverged && restore && { restoredFrom: restore.from }),
   };

@@ -1,4 +1,5 @@
 import type { Move } from '../../../model/data/move.ts';
+import { isBeingSetAside } from '../../../model/data/move-source.ts';
 import { isMoveMark, parseReplacedVolume } from '../../../model/data/replaced-data.ts';
 import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
@@ -57,8 +58,9 @@ export function withMoveSources(
   infrastructure: InfrastructureView,
   swarm: SwarmView | null,
   copies: readonly VolumeCopy[],
+  move?: Move,
 ): InfrastructureView {
-  const unverified = copies.filter((copy) => copy.unverified);
+  const unverified = copies.filter((copy) => copy.unverified || isBeingSetAside(copy, move));
   if (unverified.length === 0) return infrastructure;
   const machines = infrastructure.machines.map((machine) => {
     const { localData } = machine;
