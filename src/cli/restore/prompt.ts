@@ -48,22 +48,31 @@ export function restoreSteps(
   ];
 }
 
-export const leftAsIsSteps = ({ jobs, services }: ReturnType<typeof leftAsIs>): readonly string[] => [
+/** @param origin what the restored data is from */
+export const leftAsIsSteps = (
+  { jobs, services }: ReturnType<typeof leftAsIs>,
+  origin = 'the backup',
+): readonly string[] => [
   ...(jobs.length > 0
     ? [
-        `Run no job. ${jobs.join(', ')} ran after the backup, so the restored data may lack its changes, such as migrations`,
+        `Run no job. ${jobs.join(', ')} ran after ${origin}, so the restored data may lack its changes, such as migrations`,
       ]
     : []),
   ...(services.length > 0 ? [`Leave the stack's other data as it is now: that of ${services.join(', ')}`] : []),
 ];
 
-export const rerunAdvice = (cluster: string, jobs: readonly string[], status: ClusterStatus): readonly string[] =>
+export const rerunAdvice = (
+  cluster: string,
+  jobs: readonly string[],
+  status: ClusterStatus,
+  origin = 'the backup',
+): readonly string[] =>
   jobs.map((job) => {
     const stack = status.stacks?.find((one) => one.rollback && one.jobs?.some(({ name }) => name === job));
     const condition = stack
       ? ` once the rollback of ${stack.name} has ended, unless a new version of it runs then`
       : '';
-    return `Job ${job} ran after the backup. To run it on the restored data${condition}: ${SKEP.retry(cluster, `job/${job}`)}`;
+    return `Job ${job} ran after ${origin}. To run it on the restored data${condition}: ${SKEP.retry(cluster, `job/${job}`)}`;
   });
 
 const describeLostUndo = (cluster: string, { service, undoImage, replacedAt }: ServiceBackup): readonly string[] =>
@@ -186,7 +195,7 @@ function describeSourceFiles(cluster: string, service: string, source: MoveSourc
 }
 
 /** Warns of the volumes that moved with the service and that no backup has, unless they are in use on the target. */
-export function unsavedFilesSteps(status: ClusterStatus, { backup, to }: PlannedRestore): readonly string[] {
+export function unsavedFilesSteps({ metadata, status }: StatusFile, { backup, to }: PlannedRestore): readonly string[] {
   const source = latestSourceOf(backup.service, moveSourcesIn(status.volumes));
   const volumes = (status.volumes ?? []).flatMap(({ name, node, moveSource }) =>
     node === source?.node && moveSource?.services.includes(backup.service) ? name : [],
@@ -195,8 +204,12 @@ export function unsavedFilesSteps(status: ClusterStatus, { backup, to }: Planned
   const nodeUsing = (volume: string) => inUse.find(({ name }) => name === volume)?.node;
   const unsaved = volumes.filter((name) => !isBackedUpByAny(observedServices(status), name) && nodeUsing(name) !== to);
   if (!source || unsaved.length === 0) return [];
+  // A volume that is still in use has later files there.
+  const advice = unsaved.some(nodeUsing)
+    ? ''
+    : `. To keep them, answer no and first run this while ${source.node} is up: ${SKEP.returnToSource(metadata.name, backup.service, source.node)}`;
   return [
-    `Do not restore ${unsaved.join(', ')}, which no backup has. The move left its files on ${source.node}. ${backup.service} starts without them, and a service without backups waits until you return to those files or delete them`,
+    `Do not restore ${unsaved.join(', ')}, which no backup has: services start without those files. The move left a copy of them on ${source.node}${advice}`,
   ];
 }
 

@@ -4,7 +4,7 @@ import type { Snapshot } from '../../model/data/snapshot.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { moveSourcesIn } from '../../model/status/volume-status.ts';
-import { leftAsIs } from '../../operations/restore/left-as-is.ts';
+import { jobsAfter, leftAsIs } from '../../operations/restore/left-as-is.ts';
 import { busyReason, planRestores } from '../../operations/restore/plan-restores.ts';
 import { printable } from '../../report/printable.ts';
 import { findServiceBackup, type ServiceBackup } from '../../report/service-backup.ts';
@@ -69,7 +69,8 @@ export async function restore(
   await confirmSteps({ name, steps, confirmation: flags.yesIKnow }, context);
   assertDataUnmoved(requests, file, await readStatus(paths.status, name));
   const code = await submitRequests(name, requests, flags, paths, context);
-  if (code === EXIT.success && jobs.length > 0) print(context, rerunAdvice(name, jobs, file.status).map(printable));
+  if (code === EXIT.success && jobs.length > 0)
+    print(context, rerunAdvice(name, jobs, file.status, source ? 'the move' : undefined).map(printable));
   return skipped.length > 0 && code === EXIT.success ? EXIT.failure : code;
 }
 
@@ -106,7 +107,13 @@ function proposeReturn(file: StatusFile, service: string, node: string): Proposa
   }
   const busy = busyReason(file, { service, sharedWith: [...source.services] });
   if (busy !== null) throw badInput(`Cannot change the data of ${service}: ${busy}`);
-  return { steps: returnSteps(file, service, source), requests: [{ kind: 'restore', service, to: node }], skipped: [] };
+  const jobs = jobsAfter([{ service, at: source.until }], file.status);
+  return {
+    steps: [...returnSteps(file, service, source), ...leftAsIsSteps({ jobs, services: [] }, 'the move')],
+    requests: [{ kind: 'restore', service, to: node }],
+    skipped: [],
+    jobs,
+  };
 }
 
 /** For `--empty`, and `--undo` without `--to`. */
@@ -143,7 +150,7 @@ async function proposeRestores(
       ...(move ? [`Do not restore ${move.services.join(', ')}: ${move.reason}`] : []),
       ...leftAsIsSteps(left),
       ...planned.flatMap(({ backup, snapshot }) => moveSourceSteps(file, backup.service, snapshot.at)),
-      ...new Set(planned.flatMap((restore) => unsavedFilesSteps(file.status, restore))),
+      ...new Set(planned.flatMap((restore) => unsavedFilesSteps(file, restore))),
     ],
     jobs: left.jobs,
     requests: planned.map(({ backup, snapshot, mounts, to }) => ({

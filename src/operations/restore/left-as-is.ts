@@ -5,20 +5,35 @@ import { covers } from './select-services.ts';
 
 /** What does not return to the time of the backup, in the stacks of the restored services. Pure. */
 export function leftAsIs(planned: readonly PlannedRestore[], status: ClusterStatus) {
-  const stackOf = (service: string) => status.services?.find(({ name }) => name === service)?.stack;
-  const restoresIn = (stack: string | undefined) =>
-    planned.filter(({ backup }) => stack !== undefined && stackOf(backup.service) === stack);
+  const stacks = planned.flatMap(({ backup }) => stackOf(backup.service, status) ?? []);
   return {
-    /** One-shot jobs that ran after the backup, and whose changes the restored data therefore lacks. */
-    jobs: (status.stacks ?? []).flatMap(({ name: stack, jobs = [] }) =>
-      jobs.flatMap(({ name, completedAt }) =>
-        completedAt && restoresIn(stack).some(({ snapshot }) => snapshot.at < fromIsoTime(completedAt)) ? name : [],
-      ),
+    jobs: jobsAfter(
+      planned.map(({ backup, snapshot }) => ({ service: backup.service, at: snapshot.at })),
+      status,
     ),
     /** Services with other data. */
     services: (status.backups ?? []).flatMap((other) => {
       const isRestored = planned.some(({ backup }) => backup === other || covers(backup, other, status));
-      return restoresIn(stackOf(other.service)).length > 0 && !isRestored ? other.service : [];
+      return stacks.includes(stackOf(other.service, status) ?? '') && !isRestored ? other.service : [];
     }),
   };
 }
+
+/**
+ * The one-shot jobs whose changes the restored data lacks, because they ran later in the stack of its service.
+ * @param restored each service with the time of the data that it gets, in ms since the epoch
+ */
+export const jobsAfter = (
+  restored: readonly { readonly service: string; readonly at: number }[],
+  status: ClusterStatus,
+): readonly string[] =>
+  (status.stacks ?? []).flatMap(({ name: stack, jobs = [] }) =>
+    jobs.flatMap(({ name, completedAt }) =>
+      completedAt &&
+      restored.some(({ service, at }) => stackOf(service, status) === stack && at < fromIsoTime(completedAt))
+        ? name
+        : [],
+    ),
+  );
+
+const stackOf = (service: string, { services }: ClusterStatus) => services?.find(({ name }) => name === service)?.stack;

@@ -97,6 +97,18 @@ describe('a return that names the database', () => {
     expect(shop.text()).toContain('from before the major upgrade of shop_crm');
   });
 
+  it('says how to repeat a migration that ran after the move', async () => {
+    const stack = (tag: number) => ({
+      ...DATABASE,
+      migrate: { image: `app:${tag}`, deploy: { mode: 'replicated-job' } },
+    });
+    const shop = await afterSwitch(stack(1));
+    shop.commit('second', {}, { health: { unhealthyAfter: '30m' } }, stack(2));
+    await shop.wait(2 * MINUTE);
+    await shop.type(shop.back('shop_db'));
+    expect(shop.text()).toContain(SKEP.retry('demo', 'job/shop_migrate'));
+  });
+
   it('says how to activate a paused source', async () => {
     const shop = await afterSwitch(DATABASE);
     const setTo = (availability: 'pause' | 'active') =>
@@ -127,6 +139,16 @@ describe('the loss of a node after a move', () => {
 });
 
 describe('the source of a move', () => {
+  it('stays if its emptied volume is removed before the move has ended', async () => {
+    const shop = await anOperatedShop(DATABASE);
+    shop.commit('data-never-starts');
+    await shop.until(() => shop.world().machines.some(({ things }) => things?.some(({ replaced }) => replaced)));
+    const { from = '', phase } = shop.backups()?.move ?? {};
+    await shop.sim.acts.removeVolume(shop.sim.cluster, from as MachineId, 'shop_rows');
+    await shop.wait(3 * MINUTE);
+    expect([phase, shop.machines().includes(from)]).toEqual(['aside', true]);
+  });
+
   it('stays for a restore that was requested before the verification ended', async () => {
     const shop = await afterSwitch(DATABASE);
     await shop.wait(80_000);
