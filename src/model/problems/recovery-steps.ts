@@ -20,7 +20,7 @@ export interface LastBackup {
 
 /**
  * The last good backup of the service, or else of one that shares a volume with it and has not left its node. A restore starts
- * them together, unless the service would then wait for a return.
+ * them together. It does not count if it lacks a volume of the service that a return would bring back.
  */
 export function lastBackupOfData(
   service: ServiceView,

@@ -2,7 +2,6 @@ import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backup
 import { isDiskMissing } from '../../../model/data/data-disks.ts';
 import { isBackedUpByAny } from '../../../model/data/data-users.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
-import { unsavedMovedVolumesOf } from '../../../model/data/move-source.ts';
 import { defaultSnapshot, isRestorable, type Snapshot, volumesOf } from '../../../model/data/snapshot.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
 import { mountsDirectory } from '../../../model/data/volatile-data.ts';
@@ -264,9 +263,7 @@ export function releaseSteps(
     // `planMissingData` releases such a service.
     if (isDiskMissing(service, situation.copies) || lacksMovedData(service, situation)) return true;
     if (interruptedRestoreOf(service, entries, situation.swarm)) return true;
-    // Only a return can fill such a volume, and one that has failed may have left mixed data.
-    if (backupMethodOf(service) === null)
-      return unsavedMovedVolumesOf(service, situation.copies, situation.swarm.services).length > 0;
+    if (backupMethodOf(service) === null) return mayBeHalfReturned(service, situation);
     const entry = entries[service.name];
     if (situation.desired.spec.spec.backups?.restoreBeforeStart === false) return false;
     const availability = backupAvailabilityOf(service, situation, FRESH_MS);
@@ -294,6 +291,13 @@ export function interruptedRestoreOf(
   }
   return null;
 }
+
+/** Whether a failed return may have left mixed data. A volume without backups has no entry for `halfSwappedOn`. */
+const mayBeHalfReturned = ({ localData }: ServiceView, { swarm, copies }: LiveSituation): boolean =>
+  copiesOfSources(copies, localData).some(
+    ({ source, mark, unverified }) =>
+      mark === undefined && unverified !== undefined && !isBackedUpByAny(swarm.services, source),
+  );
 
 /** Whether the service would join its sharers on a volume that a move has emptied, and that a restore can fill. */
 function lacksMovedData(service: ServiceView, { swarm, copies }: LiveSituation): boolean {

@@ -1,7 +1,6 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
 import { userOf } from '../../../model/data/data-users.ts';
-import { unsavedMovedVolumesOf } from '../../../model/data/move-source.ts';
 import type { StoppedService } from '../../../model/data/operation.ts';
 import {
   filledSourcesOf,
@@ -101,11 +100,8 @@ export function servicesToStop(
     if (!meetsConstraints(withPinnedNode(candidate, target).constraints, member))
       return fail(`${target} does not meet the placement constraints of ${candidate.name}`);
     const [location = null] = locations;
-    // A service can wait for a source that this restore leaves as it is only if a backup or a return can fill that.
-    const canWait =
-      backupMethodOf(candidate) !== null ||
-      unsavedMovedVolumesOf(candidate, situation.copies, swarm.services).length > 0;
-    const providedSources = isRestoredService || !canWait ? replaced : filledSources;
+    // Only a service with backups of its own can wait for a source that this restore leaves as it is.
+    const providedSources = isRestoredService || backupMethodOf(candidate) === null ? replaced : filledSources;
     // An interrupted restore has left its sharers waiting, although their other volumes are intact. The copies alone do not
     // prove that: a restore also records the volumes that its service mounts, and that it leaves empty.
     const entry = record.backups?.services[candidate.name];

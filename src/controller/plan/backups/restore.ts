@@ -125,7 +125,7 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
 function describeWaiting(stopped: RestoreOperation['stopped']): string | undefined {
   const names = Object.keys(stopped).filter((name) => stopped[name]?.next === AWAITING_RESTORE);
   return names.length > 0
-    ? `These files lack a volume of ${names.join(', ')}, which may stay stopped until that volume is restored too.`
+    ? `These files lack a volume of ${names.join(', ')}, which may stay stopped until that volume is restored too. A volume without backups starts empty instead, and its files stay where they are.`
     : undefined;
 }
 

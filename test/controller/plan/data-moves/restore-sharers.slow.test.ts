@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { problemsOf } from '../../../../src/model/problems/collect.ts';
+import { runAdvice } from '../../../support/run-advice.ts';
 import { app, BACKUPS, HOME, labelled, mount, postgres } from '../data/data-cluster.ts';
 import { anOperatedShop } from './operated-shop.ts';
 import { FILES } from './shop.ts';
@@ -13,6 +14,7 @@ const web = {
   ...app('uploads', labelled(FILES)),
   volumes: [mount('uploads'), mount('rows', '/rows', { read_only: true })],
 };
+const unsavedWeb = { ...web, ...labelled({ ...HOME, 'skep.backup': 'none' }) };
 
 async function aWorker(services: object, count = 1) {
   const shop = await anOperatedShop(services, count);
@@ -106,29 +108,32 @@ describe('a restore of only some volumes of a move', () => {
     expect(shop.status().notices?.find(({ kind }) => kind === 'MoveDiverged')?.subject?.name).toBe('shop_db');
   });
 
-  it('leaves a service without backups waiting for its files, also on another node than the source', async () => {
-    const shop = await aWorker({ db, web: { ...web, ...labelled({ ...HOME, 'skep.backup': 'none' }) } }, 3);
-    const first = shop.status().backups?.[0]?.node;
-    const [lost = '', source = ''] = shop.first.filter((id) => id.includes('web') && id !== first);
-    for (const node of [source, lost]) {
-      await shop.type(SKEP.move('demo', 'shop_db', node));
-      await shop.wait(3 * 60_000);
-    }
-    await shop.sim.acts.removeMachine(shop.sim.cluster, lost as MachineId);
+  it('names the volume without backups that it starts empty, and keeps its files for a return', async () => {
+    const shop = await aWorker({ db, web: unsavedWeb }, 2);
+    const source = await shop.loseDestination();
+    await shop.type(SKEP.restore('demo', 'shop_db'));
     await shop.wait(60_000);
-    await shop.type(`${SKEP.restoreLostNode('demo', lost)} --to ${first}`);
-    await shop.wait(10_000);
-    expect.soft(shop.text()).toContain('Do not restore shop_uploads, which no backup has');
-    expect.soft(shop.running()).toEqual(['shop_db']);
-    expect.soft(shop.status().stacks?.[0]?.nextSteps?.[0]?.command).toBe(SKEP.status('demo'));
-    await shop.run(SKEP.status('demo'));
-    expect.soft(shop.text().split('succeeded').at(-1)).toContain(SKEP.returnToSource('demo', 'shop_web', source));
-    await shop.type(SKEP.returnToSource('demo', 'shop_web', source));
-    expect(shop.running()).toHaveLength(2);
+    expect.soft(shop.running()).toHaveLength(2);
+    expect.soft(shop.status().holds[0]?.nextSteps?.at(-1)?.text).toContain('shop_uploads, which no backup has');
+    const warning = /Do not restore shop_uploads, which no backup has.*/.exec(shop.text())?.[0] ?? '';
+    await runAdvice(warning, SKEP.returnToSource('demo', 'shop_db', source), shop.type);
+  });
+
+  it('names that volume too if the move could not set it aside', async () => {
+    const shop = await aWorker({ db, web: unsavedWeb }, 2);
+    shop.commit('second');
+    await shop.untilPhase('last-bring');
+    const { from = '', to = '' } = shop.backups()?.move ?? {};
+    await shop.sim.acts.freeze(shop.sim.cluster, from as MachineId);
+    await shop.untilPhase('over');
+    await shop.sim.acts.removeMachine(shop.sim.cluster, to as MachineId);
+    await shop.wait(60_000);
+    await shop.type(SKEP.restoreLostNode('demo', to));
+    expect(shop.text()).toContain('Do not restore shop_uploads, which no backup has');
   });
 
   it('warns of no files without backups while the destination has them', async () => {
-    const shop = await aWorker({ db, web: { ...web, ...labelled({ ...HOME, 'skep.backup': 'none' }) } });
+    const shop = await aWorker({ db, web: unsavedWeb });
     shop.commit('second');
     await shop.untilPhase('over');
     await shop.type(`${SKEP.restore('demo', 'shop_db')} --no-wait`);
@@ -167,7 +172,6 @@ describe('a volume without backups that the database mounts too', () => {
     expect.soft(down?.nextSteps?.[0]?.command).toBe(SKEP.returnToSource('demo', 'shop_web', from));
     await shop.type(SKEP.restore('demo', 'shop_db'));
     await shop.wait(60_000);
-    expect.soft(shop.running()).toEqual(['shop_db']);
     const uploads = shop.status().volumes?.find(({ name, moveSource }) => name === 'shop_uploads' && moveSource);
     expect.soft(uploads?.moveSource).not.toHaveProperty('restoredFrom');
     expect.soft(shop.status().holds[0]?.nextSteps?.at(-1)?.text).toContain('shop_uploads, which no backup has');
@@ -205,8 +209,8 @@ describe('a return that completes the unseen swap of another service', () => {
 });
 
 describe('a return whose files an unseen one has swapped in, and a restore has replaced', () => {
-  it('fails only once, and then no longer keeps a service without backups waiting', async () => {
-    const shop = await aWorker({ db, web: { ...web, ...labelled({ ...HOME, 'skep.backup': 'none' }) } });
+  it('fails only once, and is then no longer advised', async () => {
+    const shop = await aWorker({ db, web: unsavedWeb });
     const back = SKEP.returnToSource('demo', 'shop_web', await shop.loseDestination());
     await shop.failSwapOf(back);
     await shop.type(SKEP.restore('demo', 'shop_db'));

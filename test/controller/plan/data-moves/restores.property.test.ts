@@ -28,12 +28,12 @@ const [UPLOADS, ASSETS, QUEUE] = [writes('uploads'), writes('assets'), writes('q
 const db = postgres('rows', labelled(HOME));
 const web = app(FILES, UPLOADS, ROWS);
 
-/** Each stack with the mounts that may be empty between two restores, because a restored service always starts. */
+/** Each stack with the mounts that may be empty between two restores, because a restored service and one without backups start. */
 const STACKS: readonly (readonly [string, object, readonly string[]])[] = [
   ['a database', { db }, []],
   ['a reader of a database', { db, web }, ['shop_web shop_rows']],
   ['two such readers', { db, web, worker: web }, ['shop_web shop_rows', 'shop_worker shop_rows']],
-  ['a reader without backups', { db, web: app(UNSAVED, UPLOADS, ROWS) }, []],
+  ['a reader without backups', { db, web: app(UNSAVED, UPLOADS, ROWS) }, ['shop_web shop_uploads']],
   ['a chain of sharers', { db, web, worker: app(UNSAVED, UPLOADS) }, ['shop_web shop_rows']],
   [
     'a database that mounts uploads',
@@ -43,7 +43,7 @@ const STACKS: readonly (readonly [string, object, readonly string[]])[] = [
   [
     'a database that mounts uploads without backups',
     { db: { ...db, volumes: [...db.volumes, UPLOADS] }, web: app(UNSAVED, UPLOADS) },
-    ['shop_db shop_uploads'],
+    ['shop_db shop_uploads', 'shop_web shop_uploads'],
   ],
   ['a subset of volumes', { worker: app(FILES, UPLOADS), web: app(FILES, UPLOADS, ASSETS) }, []],
   ['overlapping volumes', { web: app(FILES, UPLOADS, ASSETS), worker: app(FILES, UPLOADS, QUEUE) }, []],
@@ -77,7 +77,7 @@ async function afterSwitch(services: object) {
   }
   const isBusy = () => status().backupRequests?.some(({ state }) => state !== 'Failed' && state !== 'Succeeded');
   return {
-    ...{ ...shop, names, to },
+    ...{ ...shop, names, saved, to },
     lineOf({ kind, service }: Command): string {
       const name = saved[service % saved.length] ?? '';
       const elsewhere = shop.machines().find((id) => id.includes('web') && id !== from);
@@ -126,6 +126,9 @@ describe('drawn restores after a move', () => {
         const hasSucceeded = await shop.succeeds(line);
         await shop.wait(10_000);
         expect(mayBeEmpty, typed.join('\n')).toEqual(expect.arrayContaining(shop.emptyMounts()));
+        const isUnsavedEmpty =
+          shop.emptyMounts().some((one) => one.endsWith('uploads')) && !shop.saved.includes('shop_web');
+        if (isUnsavedEmpty) expect(shop.text(), typed.join('\n')).toContain('Do not restore shop_uploads');
         return hasSucceeded;
       }
       for (const [index, command] of commands.entries()) {
