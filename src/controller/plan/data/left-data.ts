@@ -150,7 +150,7 @@ function describeStranding(
     };
   // A move requires a backup repository.
   const command =
-    targetHostname && !user.isGlobal && situation.desired.spec.spec.backups
+    targetHostname && targetNode && !user.isGlobal && situation.desired.spec.spec.backups
       ? SKEP.move(situation.desired.cluster, user.name, targetHostname)
       : undefined;
   const moveHint = command ? `, or move the data: ${command}` : '';

@@ -184,3 +184,22 @@ describe('a node that goes down during a release', () => {
     await shop.type(SKEP.restoreLostNode('demo', node));
   });
 });
+
+it('a constraint on a destination that no longer exists is held without the advice to move there', async () => {
+  const shop = await aWorker(DATABASE, 2);
+  const from = shop.status().backups?.[0]?.node ?? '';
+  const to = shop.first.find((id) => id.includes('web') && id !== from) ?? '';
+  for (const node of [from, to]) {
+    const placement = { constraints: [`node.hostname==${node}`] };
+    shop.commit('first', {}, BACKUPS, { db: postgres('rows', { deploy: { placement } }) });
+    await shop.wait(2 * MINUTE);
+  }
+  await shop.type(SKEP.move('demo', 'shop_db', to));
+  await shop.wait(20_000);
+  await shop.sim.acts.removeMachine(shop.sim.cluster, to as MachineId);
+  await shop.wait(MINUTE);
+  await shop.type(SKEP.returnToSource('demo', 'shop_db', from));
+  await shop.wait(4 * MINUTE);
+  expect(shop.status().stacks?.[0]?.because).toContain(`let shop_db run on ${from}`);
+  expect(shop.status().stacks?.[0]?.because).not.toContain('skep move');
+});
