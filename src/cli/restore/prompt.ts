@@ -224,6 +224,22 @@ function withUsersOfUnlistedVolumes(names: readonly string[], status: ClusterSta
   return [...new Set([...names, ...[...group].map(({ name }) => name)])];
 }
 
+/** Warns of the volumes without backups that another move took from the same node. A release may have joined both groups. */
+function unreturnedFilesSteps(
+  status: ClusterStatus,
+  group: readonly string[],
+  { node, until }: MoveSource,
+): readonly string[] {
+  const services = observedServices(status);
+  return (status.volumes ?? []).flatMap((volume) => {
+    const [other] = moveSourcesIn([volume]);
+    const user = other?.services.find((name) => group.includes(name));
+    return user && other?.node === node && other.until !== until && !isBackedUpByAny(services, volume.name)
+      ? `Start ${user} with ${volume.name} empty, because another move has set those files aside. A second return brings them back`
+      : [];
+  });
+}
+
 export function returnSteps({ metadata, status }: StatusFile, service: string, source: MoveSource): readonly string[] {
   const { node, until, services } = source;
   const {
@@ -254,6 +270,7 @@ export function returnSteps({ metadata, status }: StatusFile, service: string, s
     `Return ${service} to the files that its move set aside on ${node}, which have all writes up to ${time}${comparison && !source.isDiverged ? `. ${comparison}` : ''}`,
     `Stop ${group}, swap in those files, and restart on ${node}. Clients are disconnected${fencing}`,
     `${service} loses all changes made after ${time}${others.length > 0 ? `, also in the volumes of ${others.join(', ')}` : ''}. Its current data is kept, if its node still exists${source.isDiverged ? `. Note that ${describeDivergence(service, source)}` : ''}`,
+    ...unreturnedFilesSteps(status, [service, ...(sharedWith ?? []), ...others], source),
     ...(undoImage !== undefined && Date.parse(replacedAt) > until
       ? [`Run ${undoImage} again, as before the last major upgrade. Revert the compose file too`]
       : []),

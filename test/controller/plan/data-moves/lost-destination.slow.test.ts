@@ -638,7 +638,7 @@ describe('a return of a service that also mounts another volume', () => {
     ['shop_web', FILES],
     ['shop_db', NONE],
     ['shop_web', NONE],
-  ])('does not start it on a volume that an earlier move has emptied: %s, %o', async (service, labels) => {
+  ])('brings back a volume that an earlier move has emptied with a second step: %s, %o', async (service, labels) => {
     const shop = await afterSwitch({ db, web: app('uploads', labelled(labels)) });
     const [uploaded = ''] = Object.keys(shop.writesOn(shop.to, 'shop_uploads'));
     shop.commit('second', {}, {}, { db, web: reader(labels) });
@@ -649,7 +649,8 @@ describe('a return of a service that also mounts another volume', () => {
     await shop.wait(3 * 60_000);
     expect(textOf(shop)).toContain('These files lack a volume of shop_web');
     expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
-    expect(shop.writesOn(shop.from, 'shop_uploads')).toEqual({});
+    if (labels === NONE) expect(textOf(shop)).toContain('Start shop_web with shop_uploads empty');
+    else expect(shop.writesOn(shop.from, 'shop_uploads')).toEqual({});
 
     const steps = problemsOf(shop.status()).flatMap(({ nextSteps = [] }) => nextSteps);
     const next = labels === NONE ? SKEP.returnToSource('demo', 'shop_web', shop.from) : SKEP.restore('demo');
@@ -676,13 +677,13 @@ describe('a return of a service that also mounts another volume', () => {
     expect(textOf(shop)).toMatch(/The last backup of shop_db, of .*, is newer.* also in the volumes of shop_db/);
   });
 
-  it('is awaited after the restore of that backup, and leaves the restored data in place', async () => {
+  it('is still offered after the restore of that backup, and leaves the restored data in place', async () => {
     const shop = await afterVerification();
     await shop.type(SKEP.restoreLostNode('demo', shop.to));
     await shop.wait(60_000);
-    expect(shop.writesOn(shop.from, 'shop_uploads')).toEqual({});
-    const down = problemsOf(shop.status()).find(({ reason }) => reason === 'ServiceDown');
-    await runAdvice(down?.nextSteps ?? [], shop.back, shop.type);
+    expect(textOf(shop)).toContain('Do not restore shop_uploads, which no backup has');
+    const steps = problemsOf(shop.status()).flatMap(({ nextSteps = [] }) => nextSteps);
+    await runAdvice(steps, shop.back, shop.type);
     expect(Object.keys(shop.writesOn(shop.from))).toContainEqual(expect.stringContaining(shop.to));
     expect(Object.keys(shop.writesOn(shop.from, 'shop_uploads'))).toHaveLength(2);
   });
