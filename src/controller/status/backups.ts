@@ -296,7 +296,7 @@ function dataNodeNotice(
   machines?: Machines,
 ): Notice {
   const isGone = machines !== undefined && isDestroyed(node, machines.infrastructure, machines.record.spec);
-  const source = machines && latestSourceOf(service, moveSourcesOf(swarm, machines));
+  const source = machines && latestSourceOf(service, moveSourcesOf(swarm, machines), node);
   return {
     kind: 'DataNodeLost',
     subject: serviceSubject(service),

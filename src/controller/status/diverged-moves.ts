@@ -20,7 +20,8 @@ export function divergedMoveNotices({ observed, record, plan }: StatusInput): No
   const advised = (plan?.holds ?? []).flatMap(({ nextSteps = [] }) => nextSteps.map(({ command }) => command));
   const sources = recordedCopies(record, swarm.services).flatMap((copy) => {
     const source = moveSourceOf(copy, record, swarm.services);
-    return source?.isDiverged ? { ...source, volume: copy.source } : [];
+    const isMember = swarm.members.some(({ hostname }) => hostname === source?.node);
+    return source?.isDiverged && isMember ? { ...source, volume: copy.source } : [];
   });
   // The volumes of one move return together.
   const moves = new Map(sources.map((source) => [`${source.node} ${source.until}`, source]));

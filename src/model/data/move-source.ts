@@ -152,6 +152,15 @@ export const unsavedMovedVolumesOf = (
       copiesOfSources(copies, [source]).some(({ unverified }) => unverified) && !isBackedUpByAny(services, source),
   );
 
-/** The source with the latest writes of the service. There are several after consecutive moves. */
-export const latestSourceOf = (service: string, sources: readonly (MoveSource | null)[]): MoveSource | undefined =>
-  sources.flatMap((source) => (source?.services.includes(service) ? source : [])).sort((a, b) => b.until - a.until)[0];
+/**
+ * The source with the latest writes of the service. There are several after consecutive moves.
+ * @param lostNode the unavailable node with the service's current data, which may be an earlier source too
+ */
+export const latestSourceOf = (
+  service: string,
+  sources: readonly (MoveSource | null)[],
+  lostNode?: string,
+): MoveSource | undefined =>
+  sources
+    .flatMap((source) => (source?.services.includes(service) && source.node !== lostNode ? source : []))
+    .sort((a, b) => b.until - a.until)[0];

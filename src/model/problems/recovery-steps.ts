@@ -29,8 +29,9 @@ export function lastBackupOfData(
   copies: readonly VolumeCopy[],
 ): RecordedSnapshot | undefined {
   const own = backups?.services[service.name]?.good;
-  if (own || unsavedMovedVolumesOf(service, copies, services).length > 0) return own;
   const pin = pinnedNodeFromConstraints(service);
+  const elsewhere = copies.filter(({ disk }) => disk?.node !== pin);
+  if (own || unsavedMovedVolumesOf(service, elsewhere, services).length > 0) return own;
   const hasLeft = (other: ServiceView): boolean =>
     !isAwaitingRestore(other) && (pinnedNodeFromConstraints(other) ?? pin) !== pin;
   return services

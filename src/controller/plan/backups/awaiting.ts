@@ -292,12 +292,20 @@ export function interruptedRestoreOf(
   return null;
 }
 
-/** Whether a failed return may have left mixed data. A volume without backups has no entry for `halfSwappedOn`. */
-const mayBeHalfReturned = ({ localData }: ServiceView, { swarm, copies }: LiveSituation): boolean =>
-  copiesOfSources(copies, localData).some(
-    ({ source, mark, unverified }) =>
-      mark === undefined && unverified !== undefined && !isBackedUpByAny(swarm.services, source),
+/**
+ * Whether a failed return may have left mixed data on the node where the service would start. A volume without backups has no
+ * entry for `halfSwappedOn`.
+ */
+function mayBeHalfReturned(service: ServiceView, { swarm, copies }: LiveSituation): boolean {
+  const nodes = sharersOf(service, swarm).flatMap((sharer) => (isAwaitingRestore(sharer) ? [] : (pinOf(sharer) ?? [])));
+  return copiesOfSources(copies, service.localData).some(
+    ({ source, disk, mark, unverified }) =>
+      mark === undefined &&
+      unverified !== undefined &&
+      nodes.every((node) => node === disk?.node) &&
+      !isBackedUpByAny(swarm.services, source),
   );
+}
 
 /** Whether the service would join its sharers on a volume that a move has emptied, and that a restore can fill. */
 function lacksMovedData(service: ServiceView, { swarm, copies }: LiveSituation): boolean {

@@ -183,6 +183,25 @@ describe('a volume without backups that the database mounts too', () => {
   });
 });
 
+describe('the loss of a source on which a service was restored', () => {
+  it.each(['removeMachine', 'freeze'] as const)('has steps that start every service, after %s', async (act) => {
+    const shop = await aWorker({ db, web: unsavedWeb }, 2);
+    shop.commit('first', {}, BACKUPS);
+    const source = await shop.loseDestination();
+    await shop.type(`${SKEP.restore('demo', 'shop_db')} --to ${source}`);
+    await shop.wait(2 * 60_000);
+    await shop.sim.acts[act](shop.sim.cluster, source as MachineId);
+    await shop.wait(2 * 60_000);
+    const problems = problemsOf(shop.status());
+    const down = problems.filter(({ reason }) => ['ServiceDown', 'StackDegraded'].includes(reason));
+    expect.soft(JSON.stringify(act === 'freeze' ? down : problems)).not.toContain('--undo --to');
+    const ofWeb = down.find(({ subject }) => subject?.name === 'shop_web');
+    await runAdvice(ofWeb?.nextSteps ?? [], SKEP.restoreLostNode('demo', source), shop.type);
+    await shop.wait(60_000);
+    expect(shop.running()).toHaveLength(2);
+  });
+});
+
 describe('a sharer that --exclude leaves on the lost node', () => {
   it('is not advised to restore the service that has left it', async () => {
     const worker = app('uploads', labelled({ ...HOME, 'skep.backup': 'none' }));

@@ -169,6 +169,7 @@ function describePinnedWait(
   const source = latestSourceOf(
     name,
     copies.map((copy) => moveSourceOf(copy, record, services)),
+    pinnedNode,
   );
   const good = lastBackupOfData(service, services, record.backups, copies);
   const backup = good && { node: pinnedNode, at: good.at };
