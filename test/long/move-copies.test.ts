@@ -134,7 +134,7 @@ describe('the copies of a move', () => {
     const listing = await runAdvice([saveSnapshotStep('', UNKNOWN_SNAPSHOT)], ON_SERVER.listFinalCopies(), inRestic);
     expect([listing.includes(id.slice(0, 8)), listing.includes('swarm=two')]).toEqual([true, false]);
     // The manual's command that fills a volume.
-    const fill = `directory=/volume; find "\${directory:?}" -mindepth 1 -delete && restic restore ${id}:/data/db --verify --target "$directory"`;
+    const fill = `directory=/volume; find "\${directory:?}" -mindepth 1 -maxdepth 1 -exec rm -r {} + && restic restore ${id}:/data/db --verify --target "$directory"`;
     expect(await inRestic(`touch /volume/older; ${fill} >&2; test ! -e /volume/older; cat /volume/counter`)).toBe(
       counter,
     );
