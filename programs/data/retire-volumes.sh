@@ -1,8 +1,9 @@
 # Moves the contents of volumes to volumes of replaced data. At the end of a move, that keeps a service from starting on
 # outdated files on the node that does not get it. Before a move, it keeps the destination's own files from receive.sh.
 #
-# SKEP_PAIRS    per line, separated by tabs: the node's paths of a volume and of the volume for its contents
-# SKEP_IS_OVER  set: the move is over, so its partial download and its intermediate snapshots are removed
+# SKEP_PAIRS            per line, separated by tabs: the node's paths of a volume and of the volume for its contents
+# SKEP_IS_OVER          set: the move is over, so its partial download and its intermediate snapshots are removed
+# SKEP_KEEPS_SNAPSHOTS  set: those snapshots stay, because the source node has failed
 . "${0%/*}/common.sh"
 . "${0%/*}/repository.sh"
 . "${0%/*}/areas.sh"
@@ -25,7 +26,7 @@ retire() {
   live=$(host_path "${1%"$TAB"*}") && replaced=$(host_path "${1#*"$TAB"}") || return
   name=$(journal_volume "$replaced")
   [ -d "$replaced" ] || fail "the volume $name is not in Docker's directory of volumes"
-  # The source node or the final snapshot has the original.
+  # The source node or a snapshot has the original.
   [ -z "$SKEP_IS_OVER" ] || delete_directory "$live/.skep_coming" || return
   if ! is_empty "$live"; then
     can_rename "$live" "$replaced" || fail "$(journal_volume "$live") is a mount point, so its contents cannot be moved to $name"
@@ -48,6 +49,7 @@ retire() {
 
 for_each "$SKEP_PAIRS" retire
 [ -n "$SKEP_IS_OVER" ] || exit 0
+[ -z "${SKEP_KEEPS_SNAPSHOTS-}" ] || exit 0
 # The next pruning of this service's backups tries again if the repository is unreachable, locked or refuses.
 (MAX_LOCK_WAIT_SECONDS=10 SKEP_CONNECT_SECONDS=20 && open_repository && forget_copies && forget_superseded_final_copies) >/dev/null 2>&1 &
 cleanup=$!

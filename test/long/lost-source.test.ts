@@ -1,4 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { ON_SERVER } from '../../src/model/commands.ts';
+import type { StatusFile } from '../../src/model/status/status.ts';
 import { RESTIC_IMAGE } from '../support/engine/backup-harness.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
@@ -9,7 +11,7 @@ const WRITER = `while :; do id=$(cat /proc/sys/kernel/random/uuid)
 echo $id >>/data/rows && busybox sync /data/rows && busybox wget -qO- --post-data 1 http://STORE/keys/$id; busybox sleep 0.2; done`;
 const MAX_DOWNTIME_S = 90;
 
-describe('a move whose source is destroyed after the final copy', () => {
+describe('a move whose source is destroyed', () => {
   let c: MovingCluster;
   beforeAll(async () => {
     c = await movingCluster('lostsrc', 13);
@@ -24,7 +26,7 @@ describe('a move whose source is destroyed after the final copy', () => {
   const listStore = async (directory: string): Promise<readonly string[]> =>
     (await c.engine.docker('exec', 'store', 'ls', directory).catch(() => '')).split('\n').filter(Boolean);
 
-  it('finishes after failed downloads and past its downtime limit, with every acknowledged write', async () => {
+  it('finishes if the final copy is uploaded, after failed downloads and past its downtime limit, with every acknowledged write', async () => {
     const [source = '', destination = ''] = await c.nodes('web');
     await c.swarm(
       ...['service', 'create', '-d', '--name', 'db', '--constraint', `node.hostname==${source}`],
@@ -60,5 +62,29 @@ describe('a move whose source is destroyed after the final copy', () => {
     const rows = new Set((await c.engine.inNode(destination, ...read)).split('\n'));
     expect(acknowledged.filter((row) => !rows.has(row))).toEqual([]);
     console.log(`${acknowledged.length} acknowledged rows arrived\n${move.log()}`);
+  }, 900_000);
+
+  it('is canceled before the final copy, and keeps the snapshot of its last round', async () => {
+    const source = (await c.nodeOf('db')).trim();
+    const destination = await eventually('the lost node is replaced', 300_000, async () => {
+      const other = (await c.nodes('web')).find((id) => id !== source) ?? '';
+      const images = await c.engine.inNode(other, 'images', '--format', '{{.Repository}}:{{.Tag}}');
+      const { nodes = [] } = (await c.workspace.statusOf(c.name))?.status ?? {};
+      const isReady = nodes.some(({ name, state }) => name === other && state === 'ready');
+      return isReady && images.includes(RESTIC_IMAGE) && images.includes(SERVICE_IMAGE) && other;
+    });
+    const acknowledged = await listStore('/told/keys');
+    const move = c.move('db', destination, '--max-downtime', '30s');
+    const isStopping = ({ status }: StatusFile) => status.move?.from === source && status.move.state === 'Away';
+    await c.until('the service is stopping', isStopping, 300_000);
+    await c.engine.docker('rm', '--force', '--volumes', source);
+    expect(await move.ended, move.log()).toBe(1);
+    const { status } = await c.until('the move has ended', (file) => file.status.move?.state === 'NotMoved', 300_000);
+
+    const save = ON_SERVER.saveSnapshot(status.move?.keptRound ?? '').replace('DIRECTORY', '/saved');
+    const repository = ['-e', `RESTIC_REPOSITORY=rest:http://${c.storeAddress}:8000/`, '-e', 'RESTIC_PASSWORD=secret'];
+    const read = ['run', '--rm', ...repository, RESTIC_IMAGE, 'sh', '-c', `${save} && cat /saved/data/rows/rows`];
+    const rows = new Set((await c.engine.inNode(destination, ...read)).split('\n'));
+    expect(acknowledged.filter((row) => !rows.has(row))).toEqual([]);
   }, 900_000);
 });

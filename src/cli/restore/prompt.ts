@@ -172,8 +172,10 @@ export function moveSourceSteps(
   const hasSameWrites = move?.state === 'Moved' && source?.node === move.from && isSourceUp;
   const isInMove = move && [move.service, ...(move.with ?? [])].includes(service);
   const snapshot = isInMove && !hasSameWrites && move.keptSnapshot;
+  const round = isInMove && move.keptRound;
   return [
     ...(snapshot ? [`${describeFinalCopy(service, snapshot)} (docs/guides/moves.md#recover-the-final-snapshot)`] : []),
+    ...(round ? [`${describeRound(service, round)} (docs/guides/moves.md#recover-an-earlier-snapshot)`] : []),
     ...(source ? [describeSourceFiles(metadata.name, service, source, backupAt)] : []),
   ];
 }
@@ -182,6 +184,9 @@ const describeFinalCopy = (service: string, snapshot: string): string =>
   snapshot === UNKNOWN_SNAPSHOT
     ? `The canceled move of ${service} may have uploaded a final copy with later writes than any backup. To look for it first, answer no and run: ${ON_SERVER.listFinalCopies()}`
     : `The snapshot ${snapshot} of the last move has later writes of ${service} than any backup. To save it first, answer no and run: ${ON_SERVER.saveSnapshot(snapshot)}`;
+
+const describeRound = (service: string, snapshot: string): string =>
+  `The canceled move copied the files of ${service} while it ran. That copy is later than any backup, but may be inconsistent. To save it first, answer no and run: ${ON_SERVER.saveSnapshot(snapshot)}`;
 
 function describeSourceFiles(cluster: string, service: string, source: MoveSource, backupAt?: number): string {
   const keep = `Leave the files that the move of ${service} set aside on ${source.node}`;

@@ -6,7 +6,7 @@ import { copiesOfSources } from '../../model/data/volumes.ts';
 import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import { pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
-import { keptSnapshotOf } from '../../model/problems/recovery-steps.ts';
+import { keptRoundOf, keptSnapshotOf } from '../../model/problems/recovery-steps.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { ALL_CHANGES } from '../plan/lifecycle/effective-spec.ts';
@@ -26,8 +26,9 @@ export function moveOf({ record, observed, plan }: StatusInput): Pick<ClusterSta
   const move = swarm && isPaused ? withObservedDowntime(recorded, swarm, observed.now) : recorded;
   const isDelivering = move.finalVersion !== undefined && isStoppedByMove(move);
   const keptSnapshot = isDelivering ? move.copied?.id : keptSnapshotOf(record.backups);
+  const keptRound = keptRoundOf(record.backups);
   // The prompt of a restore names the snapshot.
-  const isNeeded = keptSnapshot && servicesInMove(move).some((name) => record.backups?.services[name]);
+  const isNeeded = (keptSnapshot || keptRound) && servicesInMove(move).some((name) => record.backups?.services[name]);
   if (move.phase === 'over' && observed.now - move.since > FINISHED_MOVE_VISIBLE_MS && !isNeeded) return {};
   const { service, others, from, to, asked, awayMs } = move;
   const downtime = awayMs === undefined ? {} : { awaySeconds: Math.round(awayMs / 1_000) };
@@ -44,6 +45,7 @@ export function moveOf({ record, observed, plan }: StatusInput): Pick<ClusterSta
       ...downtime,
       ...wayBack,
       ...(keptSnapshot && { keptSnapshot }),
+      ...(keptRound && { keptRound }),
     },
   };
 }

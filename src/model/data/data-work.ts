@@ -56,8 +56,11 @@ export type DataAction =
       readonly kind: 'undo';
       readonly before: string;
     })
-  /** Ends a move: moves the contents of the volumes to replaced data under `mark`. No container may use them. */
-  | { readonly kind: 'aside'; readonly sources: readonly string[]; readonly mark: string }
+  /**
+   * Ends a move: moves the contents of the volumes to replaced data under `mark`. No container may use them. Also removes
+   * the snapshots of the rounds before the stop, unless `keepsRounds` is set.
+   */
+  | { readonly kind: 'aside'; readonly sources: readonly string[]; readonly mark: string; readonly keepsRounds?: true }
   | CopyAction
   /** Removes snapshots, and the data that only they reference. With `skipsPrune`, that data stays until a later prune. */
   | { readonly kind: 'forget'; readonly backups: readonly string[]; readonly skipsPrune?: true };

@@ -30,8 +30,8 @@ export function failedAsideOf(
 ): Move | undefined {
   if (mark !== 'superseded' || unverified || usesExistingMachines(spec.spec.provider)) return undefined;
   const last = backups?.move;
-  // Even a canceled move to this node takes the files out of their volume.
-  const isLastOnDisk = last?.sources.includes(source) && [last.from, last.to].includes(disk?.node ?? '');
+  // The first download of a move to this node takes the files out of their volume, even if that move is then canceled.
+  const isLastOnDisk = last?.sources.includes(source) && [last.from, last.copied && last.to].includes(disk?.node ?? '');
   const move = isLastOnDisk ? last : failedAside;
   const hasFailed = move?.phase === 'over' && move.why === undefined && move.trouble !== undefined;
   if (!hasFailed || move.from !== disk?.node) return undefined;

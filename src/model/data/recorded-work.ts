@@ -56,7 +56,7 @@ export const actionSchema = z.discriminatedUnion('kind', [
       isOfMove: flag,
     }),
   ]),
-  z.object({ kind: z.literal('aside'), sources, mark: z.string() }),
+  z.object({ kind: z.literal('aside'), sources, mark: z.string(), keepsRounds: flag }),
   z.object({ kind: z.literal('copy'), sources, round: z.enum(COPY_ROUNDS), isOfMove: flag }),
   z.discriminatedUnion('way', [
     z.object({ kind: z.literal('undo'), way: database, before: z.string(), mark: z.string() }),

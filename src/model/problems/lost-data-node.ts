@@ -5,7 +5,7 @@ import { usesExistingMachines } from '../provider-traits.ts';
 import type { ClusterStatus } from '../status/status.ts';
 import { LABEL } from '../swarm/labels.ts';
 import { type ClusterProblem, described } from './cluster-problem.ts';
-import { saveSnapshotStep } from './save-snapshot.ts';
+import { saveRoundStep, saveSnapshotStep } from './save-snapshot.ts';
 import { hasFailingTasks } from './service-problems.ts';
 
 export type DataNodeInputs = Pick<ClusterStatus, 'notices' | 'volumes' | 'services' | 'stacks' | 'move'>;
@@ -35,14 +35,15 @@ export function withLostDataNode(problem: ClusterProblem, status: DataNodeInputs
     (other) => other === service || other.stack !== service.stack || !lostVolumeOf(other.name),
   );
   const { move } = status;
-  const snapshot = move && [move.service, ...(move.with ?? [])].includes(name) && move.keptSnapshot;
+  const { keptSnapshot, keptRound } = move && [move.service, ...(move.with ?? [])].includes(name) ? move : {};
   const withoutBackup =
     isAlone && ofStack?.some(({ losesData }) => losesData)
       ? ofStack
       : safestFirst(
           `if ${volume.node} still exists, bring it back`,
-          snapshot &&
-            saveSnapshotStep('its move has left a final snapshot. Before you start without the data,', snapshot),
+          keptSnapshot &&
+            saveSnapshotStep('its move has left a final snapshot. Before you start without the data,', keptSnapshot),
+          keptRound && saveRoundStep(keptRound),
           startEmptyStep('if that node and its disk are permanently lost'),
         );
   return {

@@ -1,6 +1,6 @@
 import { SKEP } from '../commands.ts';
 import { type BackupsRecord, lastGoodOf, type RecordedSnapshot } from '../data/backups.ts';
-import { servicesInMove } from '../data/move.ts';
+import { type Move, servicesInMove } from '../data/move.ts';
 import { type MoveSource, unsavedMovedVolumesOf } from '../data/move-source.ts';
 import type { VolumeCopy } from '../data/volumes.ts';
 import { type Advice, commandStep, losingData, type NextStep } from '../diagnosis.ts';
@@ -8,7 +8,7 @@ import { formatUtcTime } from '../iso-time.ts';
 import { isAwaitingRestore, pinnedNodeFromConstraints } from '../policy/pinned-node.ts';
 import type { ClusterRecord } from '../record.ts';
 import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
-import { saveSnapshotStep, UNKNOWN_SNAPSHOT } from './save-snapshot.ts';
+import { saveRoundStep, saveSnapshotStep, UNKNOWN_SNAPSHOT } from './save-snapshot.ts';
 
 /** The choice between the copies of a service's data: its last backup, and the files on the source of a move. */
 
@@ -92,18 +92,25 @@ export function recoverySteps(
 
 type MoveRecord = Pick<BackupsRecord, 'move' | 'services'>;
 
+/** Whether a service of the move has been backed up or restored since. No backup runs during a move. */
+const isSuperseded = (move: Move, services: MoveRecord['services']): boolean =>
+  servicesInMove(move).some((name) => {
+    const entry = services[name];
+    return entry && Math.max(lastGoodOf(entry)?.at ?? 0, entry.swappedAt ?? 0) > (move.stoppedAt ?? move.roundAt);
+  });
+
 /** The final snapshot of the last move, however that ended, until its services have been backed up or restored. */
 export function keptSnapshotOf({ move, services }: MoveRecord): string | undefined {
   if (!move || (move.phase !== 'over' && move.why === undefined)) return undefined;
   const isUnknown = move.finalVersion === undefined;
   if (isUnknown && (move.why === undefined || !move.finalCopies)) return undefined;
-  const isSuperseded = servicesInMove(move).some((name) => {
-    const entry = services[name];
-    return entry && Math.max(lastGoodOf(entry)?.at ?? 0, entry.swappedAt ?? 0) > (move.stoppedAt ?? 0);
-  });
-  if (isSuperseded) return undefined;
+  if (isSuperseded(move, services)) return undefined;
   return isUnknown ? UNKNOWN_SNAPSHOT : move.copied?.id;
 }
+
+/** The same for the snapshot of the last round, if the source failed before the final copy was known to be complete. */
+export const keptRoundOf = ({ move, services }: MoveRecord): string | undefined =>
+  move?.keepsRounds && !isSuperseded(move, services) ? move.copied?.id : undefined;
 
 /**
  * The steps that precede `recoverySteps`, for the copies that a move has left and that no command can use now.
@@ -115,11 +122,12 @@ export function movedCopiesAdvice(
   source: MoveSource | undefined,
   members: SwarmView['members'],
 ): readonly Advice[] {
-  if (!source || members.some(({ hostname, state }) => hostname === source.node && state !== 'down'))
-    return [keptSnapshotAdvice(service, record, source)];
+  const round = record?.move && servicesInMove(record.move).includes(service) && keptRoundOf(record);
+  const isSourceDown = source && !members.some(({ hostname, state }) => hostname === source.node && state !== 'down');
   return [
-    `to use the files on ${source.node}, first bring ${source.node} back`,
-    keptSnapshotAdvice(service, record, undefined),
+    isSourceDown && `to use the files on ${source.node}, first bring ${source.node} back`,
+    keptSnapshotAdvice(service, record, isSourceDown ? undefined : source),
+    round && saveRoundStep(round),
   ];
 }
 

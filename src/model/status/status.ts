@@ -65,6 +65,12 @@ const move = z.strictObject({
     .describe(
       'The final snapshot of the move; present from its upload until the next backup or restore of its services. unknown: the move was canceled before skep saw the result of its final copy',
     ),
+  keptRound: z
+    .string()
+    .optional()
+    .describe(
+      'The last snapshot of the running service, if the source failed before the final copy; present until the next backup or restore of its services',
+    ),
 });
 
 const plannedStep = z.strictObject({

@@ -69,7 +69,7 @@ export function remainingSnapshots(
   { service, act }: Pick<DataWork, 'service' | 'act'>,
 ): WorldSnapshot[] {
   if (act.kind === 'forget') return snapshots.filter(({ id }) => !act.backups.includes(id));
-  if (act.kind !== 'aside') return [...snapshots];
+  if (act.kind !== 'aside' || act.keepsRounds) return [...snapshots];
   const latest = snapshots.findLast((snapshot) => snapshot.isFinal && snapshot.service === service)?.at ?? 0;
   return snapshots.filter(
     (snapshot) =>

@@ -1,4 +1,4 @@
-import { isMoveMark } from '../../model/data/replaced-data.ts';
+import { isMoveMark, timeOfMark } from '../../model/data/replaced-data.ts';
 import { remainingSnapshots } from '../../providers/simulated/data-work.ts';
 import { writesIn } from '../../providers/simulated/disk-contents.ts';
 import type { World, WorldSnapshot, Writes } from '../../providers/simulated/world.ts';
@@ -23,7 +23,7 @@ export const lostWritesOf = (writes: Writes, copies: readonly Writes[]): string 
   Object.entries(writes).find(([volume, until]) => copies.every((copy) => (copy[volume] ?? 0) < until))?.[0];
 
 /**
- * S43: skep deletes a machine, or the final copy of a move, with an acknowledged write that no surviving copy has. That
+ * S43: skep deletes a machine, or a snapshot of a move, with an acknowledged write that no surviving copy has. That
  * includes the files which a move has set aside, although they are labelled as disposable.
  */
 export const S43: Invariant = (trace) => {
@@ -43,22 +43,26 @@ export const S43: Invariant = (trace) => {
     }
     return null;
   });
-  return [...machines, ...forgottenFinalCopies(trace)];
+  return [...machines, ...forgottenSnapshots(trace)];
 };
 
-/** Work counts from its start, also if it is then interrupted. */
-const forgottenFinalCopies = (trace: Trace): readonly Violation[] =>
+/**
+ * Work counts from its start, also if it is then interrupted. The rounds of an earlier move do not count: their service has
+ * since been started on other data.
+ */
+const forgottenSnapshots = (trace: Trace): readonly Violation[] =>
   changesOf(trace, 'begin-data-work').flatMap(({ before, after, at, cluster }) => {
     const started = after?.machines.find(
       ({ id, helper }) => helper?.id !== before?.machines.find((machine) => machine.id === id)?.helper?.id,
     )?.helper;
     if (!after?.copies || !started) return [];
     const rest = { ...after, copies: remainingSnapshots(after.copies, started) };
+    const movedAt = (started.act.kind === 'aside' && timeOfMark(started.act.mark)) || Number.POSITIVE_INFINITY;
     return after.copies
-      .filter((snapshot) => snapshot.isFinal && !rest.copies.includes(snapshot))
-      .flatMap((final) => {
-        const [lost] = writesOfSnapshot(final).flatMap((writes) => lostWritesOf(writes, survivorsOf(rest, null)) ?? []);
-        const why = `${cluster}: the final copy of ${final.service} is removed, and has the last copy of writes to ${lost}`;
+      .filter((snapshot) => (snapshot.isFinal || snapshot.at >= movedAt) && !rest.copies.includes(snapshot))
+      .flatMap((copy) => {
+        const [lost] = writesOfSnapshot(copy).flatMap((writes) => lostWritesOf(writes, survivorsOf(rest, null)) ?? []);
+        const why = `${cluster}: the snapshot ${copy.id} of a move is removed, and has the last copy of writes to ${lost}`;
         return lost ? { invariant: 'S43', at, why } : [];
       });
   });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
+import { asideMarkOf } from '../../../src/controller/plan/moves/phase-work.ts';
 import type { DataAction } from '../../../src/model/data/data-work.ts';
 import type { Move } from '../../../src/model/data/move.ts';
 import type { Hold } from '../../../src/model/hold.ts';
@@ -45,7 +46,7 @@ describe('S43: the last copy of a write', () => {
   it.each([
     [START - 1, 1],
     [START, 0],
-  ])('may be the final copy of a move, unless a disk has it too: %#', (until, violations) => {
+  ])('may be a snapshot of a move, unless a disk has it too: %#', (until, violations) => {
     const world = aWorld({ managers: 1, workers: { web: 2 } });
     world.copies = [aSnapshot(START, { isFinal: true })];
     onDestination(until)(world);
@@ -59,6 +60,9 @@ describe('S43: the last copy of a write', () => {
     expect([violationsOf({ kind: 'forget', backups: ['one'] }), violationsOf(tidy)]).toEqual([violations, 0]);
     world.copies = [...world.copies, aSnapshot(START + 7 * 86_400_000, { id: 'two', isFinal: true, writes: {} })];
     expect(violationsOf(tidy)).toBe(violations);
+    world.copies = [aSnapshot(START, { isFinal: false })];
+    const ofRounds = { ...tidy, mark: asideMarkOf({ asked: START }) };
+    expect([violationsOf(ofRounds), violationsOf({ ...ofRounds, keepsRounds: true })]).toEqual([violations, 0]);
   });
 });
 

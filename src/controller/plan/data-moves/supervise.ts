@@ -18,12 +18,14 @@ export function superviseMove(move: Move, situation: LiveSituation): MoveOrder |
   const source = nodeNamed(move.from, situation);
   const destination = nodeNamed(move.to, situation);
   const cancel = (why: string): MoveOrder => ({ kind: 'cancel', why });
+  // A cancellation would leave the service down, which only the prompt of `skep move` warns of.
+  if (isFinishingWithoutSource(move, situation)) return undefined;
   const abort = isAborted(record);
   if (abort) return { kind: 'abort', why: `the rollout was aborted by ${abort.by}` };
   // The switch is observed one reconciliation before the next phase is recorded.
   const service = swarm.services.find(({ name }) => name === move.service);
   if (move.isWhole && service && pinnedNodeFromConstraints(service) === move.to) return undefined;
-  if (isFinishingWithoutSource(move, situation) || isCopyingBeforeTermination(move, situation)) return undefined;
+  if (isCopyingBeforeTermination(move, situation)) return undefined;
   if (!source || hasFailed(source)) return cancel(`${move.from} has failed or is being terminated`);
   if (!destination?.member || hasFailed(destination)) return cancel(`${move.to} has failed or is being removed`);
   if (isDiscarded(destination.member.labels)) return cancel(`${move.to} has the label ${LABEL.data}=discard`);

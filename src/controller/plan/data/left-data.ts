@@ -139,15 +139,19 @@ function describeStranding(
   const sourcesOnTarget = left.flatMap(({ source }) =>
     targetNode && hasLocally(targetNode, source) && !isEmptied(source) ? source : [],
   );
+  const otherCopy =
+    sourcesOnTarget.length > 0
+      ? `, on the other copy of ${[...new Set(sourcesOnTarget)].join(', ')} that ${targetHostname} has`
+      : '';
+  const problem = `its files would start ${description}${otherCopy}`;
   const retainedDisk = situation.infrastructure.keptDisks?.find(({ machine }) => nodes.includes(machine));
-  // That copy may be the one that the operator wants, and a move would replace it.
-  if (sourcesOnTarget.length > 0)
+  if (retainedDisk)
     return {
-      problem: `its files would start ${description}, on the other copy of ${[...new Set(sourcesOnTarget)].join(', ')} that ${targetHostname} has`,
-      advice: retainedDisk
-        ? `${retainedDisk.machine} was terminated, so confirm only if you have copied the data from ${retainedDisk.volume} to ${targetHostname}`
-        : `to keep the current data, let ${user.name} run on ${nodes.join(' and ')}`,
+      problem,
+      advice: `${retainedDisk.machine} was terminated, so confirm only if you have copied the data from ${retainedDisk.volume} to ${targetHostname ?? `the node that will run ${user.name}`}`,
     };
+  // That copy may be the one that the operator wants, and a move would replace it.
+  if (otherCopy) return { problem, advice: `to keep the current data, let ${user.name} run on ${nodes.join(' and ')}` };
   // A move requires a backup repository.
   const command =
     targetHostname && targetNode && !user.isGlobal && situation.desired.spec.spec.backups
@@ -155,7 +159,7 @@ function describeStranding(
       : undefined;
   const moveHint = command ? `, or move the data: ${command}` : '';
   return {
-    problem: `its files would start ${description}`,
+    problem,
     advice: `to keep the data, let ${nodes.map((node) => `${user.name} run on ${node}`).join(' and ')}${moveHint}`,
     command,
   };

@@ -115,7 +115,8 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
   if (!user || !files) return null;
   const { to } = recorded;
   const destination = nodeNamed(to, situation);
-  const isGone = isDestroyed(to, infrastructure, record.spec) && !destination?.machine.engine;
+  const hasLeftDisk = infrastructure.keptDisks?.some(({ machine }) => machine === to);
+  const isGone = (hasLeftDisk || isDestroyed(to, infrastructure, record.spec)) && !destination?.machine.engine;
   // A job's own volume may have been deleted, while the service still has its data.
   const job =
     source !== copy.source &&

@@ -5,6 +5,7 @@ import type { Hold } from '../../../model/hold.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { saveSnapshotStep } from '../../../model/problems/save-snapshot.ts';
+import { reachableNode } from '../backups/data-nodes.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 
@@ -58,7 +59,14 @@ export function isCopyingBeforeTermination({ from, stoppedAt }: Move, situation:
   return stoppedAt !== undefined && source?.member?.state === 'ready' && isTerminating(source);
 }
 
-/** Why such a move cannot finish. Null while the destination exists: one that is down may return before the source. */
+/** The move with `keepsRounds` if it starts its cleanup while the snapshot of a round may have the latest writes that exist. */
+export function withKeptRounds(move: Move, situation: LiveSituation): Move {
+  if (move.phase !== 'tidy' || !move.copied || move.finalVersion !== undefined) return move;
+  const mayBeLost = isSourceUnusable(move, situation) || reachableNode(move.from, situation) === null;
+  return mayBeLost ? { ...move, keepsRounds: true } : move;
+}
+
+/** Why a move without its source cannot finish. Null while the destination exists: one that is down may return before the source. */
 export function reasonDestinationLost({ to }: Move, situation: LiveSituation): string | null {
   const destination = memberNamed(to, situation);
   return destination && !isTerminating(destination) ? null : `${to} no longer exists or is being terminated`;

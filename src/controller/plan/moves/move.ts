@@ -138,7 +138,7 @@ function afterRemoval(move: Move, { result, isDelivered, now }: MoveObservation)
   const { why: _, ...switchedMove } = move;
   if (move.isWhole && isDelivered) return enterPhase(switchedMove, 'aside', now);
   // With a complete copy, the service may have run on the destination unseen, so both copies stay.
-  return enterPhase(move, move.isWhole ? 'over' : 'tidy', now, { why: 'the service was removed' });
+  return enterPhase(move, move.isWhole ? 'over' : cleanupPhaseOf(move), now, { why: 'the service was removed' });
 }
 
 const limitNameOf = ({ rollout }: Move): string => (rollout ? 'rollout.maxDowntime' : '--max-downtime');
@@ -188,8 +188,11 @@ export function cancelMove(move: Move, now: number, reason: string): Move {
   if (['aside', 'return', 'tidy', 'over'].includes(move.phase)) return move;
   const { version } = move;
   const cancellation = { why: reason, ...(version !== undefined && { version }) };
-  return enterPhase(move, move.stoppedAt === undefined ? 'tidy' : 'return', now, cancellation);
+  return enterPhase(move, move.stoppedAt === undefined ? cleanupPhaseOf(move) : 'return', now, cancellation);
 }
+
+/** Before its first download, a move has not touched the destination's volumes, and must not empty them. */
+const cleanupPhaseOf = ({ phase, rounds }: Move): Move['phase'] => (phase === 'copy' && rounds === 0 ? 'over' : 'tidy');
 
 /**
  * The move at the start of a phase. The service version and the problem of the previous phase are dropped, unless

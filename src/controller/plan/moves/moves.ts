@@ -6,7 +6,7 @@ import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
 import type { LiveSituation } from '../situation.ts';
-import { isFinishingWithoutSource, reasonDestinationLost } from './failed-source.ts';
+import { isFinishingWithoutSource, reasonDestinationLost, withKeptRounds } from './failed-source.ts';
 import { checkImages } from './image-check.ts';
 import { cancelMove, planMove } from './move.ts';
 import { isDeploying, observeMove, withObservedDowntime } from './observe-move.ts';
@@ -220,7 +220,8 @@ function pollInterval(move: Move, now: number): number {
 }
 
 /** The plan that records a move's new phase together with its work, before that work starts. */
-function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
+function recordPhase(next: Move, situation: LiveSituation): MovesPlan {
+  const move = withKeptRounds(next, situation);
   const previousWork = situation.record.backups?.work;
   const work = workForPhase(move, situation);
   const finishedWork = move.phase === 'over' && previousWork ? { ...previousWork, isOver: true as const } : null;

@@ -41,7 +41,7 @@ export function workForPhase(move: Move, situation: LiveSituation): RecordedWork
 
 /** The work of a phase, and the node that does it. Null: the phase has none. */
 export function operationForPhase(move: Move): { readonly hostname: string; readonly act: RecordedWork['act'] } | null {
-  const { phase, from, to, sources, rounds, copied, asked } = move;
+  const { phase, from, to, sources, rounds, copied, asked, keepsRounds } = move;
   const renameOperation = { kind: 'aside', sources, mark: asideMarkOf(move) } as const;
   const { id: backup = '', bytes = 0 } = copied ?? {};
   const suffix = volumeSuffix('before', asked);
@@ -62,7 +62,10 @@ export function operationForPhase(move: Move): { readonly hostname: string; read
       return { hostname: from, act: renameOperation };
     case 'tidy':
       // A later move reuses data marked as moved, so the node's own earlier data must not get that mark.
-      return { hostname: to, act: move.isFresh ? renameOperation : { ...renameOperation, mark: suffix } };
+      return {
+        hostname: to,
+        act: { ...renameOperation, ...(!move.isFresh && { mark: suffix }), ...(keepsRounds && { keepsRounds }) },
+      };
     default:
       return null;
   }

@@ -46,8 +46,10 @@ export async function moveJob(action: MoveAction, context: JobContext): Promise<
       const job = { script: 'undo-files.sh', variables, mounts: writable, hostConfig };
       return { ...job, exclusive: { sources }, isOffline: true };
     }
-    case 'aside':
-      return retireJob(context, await inspectSources(context, sources), action.mark, true);
+    case 'aside': {
+      const job = await retireJob(context, await inspectSources(context, sources), action.mark, true);
+      return action.keepsRounds ? { ...job, variables: { ...job.variables, SKEP_KEEPS_SNAPSHOTS: '1' } } : job;
+    }
   }
 }
 

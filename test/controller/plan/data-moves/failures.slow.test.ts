@@ -178,7 +178,7 @@ describe('a source that fails after the final copy', () => {
     ]);
   });
 
-  it.each(['abort', 'move', 'lost destination'] as const)('keeps and names the snapshot after: %s', async (cause) => {
+  it.each(['move', 'lost destination'] as const)('keeps and names the snapshot after: %s', async (cause) => {
     const shop = await aRollout();
     const { acts, cluster } = shop.sim;
     shop.start();
@@ -189,7 +189,7 @@ describe('a source that fails after the final copy', () => {
     await acts.removeMachine(cluster, shop.source);
     await shop.wait(MINUTE);
     if (cause === 'lost destination') await acts.removeMachine(cluster, destination);
-    else shop.ask(cause, cause === 'move' ? { service: 'shop_db', to: shop.source } : {});
+    else shop.ask('move', { service: 'shop_db', to: shop.source });
     await shop.untilPhase('over');
     await shop.wait(5 * MINUTE);
     expect(shop.snapshots()).toContain(snapshot);
@@ -330,14 +330,13 @@ describe('the final snapshot of a move', () => {
     const repair = shop.override('last-bring', null);
     await acts.removeMachine(cluster, shop.source);
     await shop.wait(MINUTE);
-    shop.ask('abort');
+    shop.ask('move', { service: 'shop_db', to: shop.source });
     await shop.untilPhase('over');
     repair();
     const to = () => shop.status().nodes.find(({ role, state }) => role === 'worker' && state === 'ready')?.name ?? '';
     await shop.until(to);
     shop.ask('move', { service: 'shop_db', to: to(), limitMs: 5 * MINUTE });
-    await shop.untilPhase('tidy');
-    await shop.untilPhase('over');
+    await shop.until(() => shop.move()?.rounds === 0 && shop.move()?.phase === 'over');
     expect(shop.snapshotsOfMoves()).toEqual([snapshot]);
 
     const [backup] = snapshotsIn(shop.world() as World);

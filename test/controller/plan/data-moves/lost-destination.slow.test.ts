@@ -264,12 +264,22 @@ describe('a destination that is destroyed after the source has failed to set its
     expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
   });
 
-  it('is not replaced by the empty volume that a failed move back has left there', async () => {
+  it('is still replaced by those files after a move back that copied nothing', async () => {
     const shop = await afterSwitch(DATABASE, 1, true);
     await shop.destroy();
     await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId, false);
     await shop.untilDown();
     expect(await shop.cli.run(...SKEP.move('demo', 'shop_db', shop.from).split(' ').slice(1))).toBe(1);
+    await shop.wait(60_000);
+    await runAdvice(await shop.untilDown(), shop.back, shop.type);
+    expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
+  });
+
+  it('is not replaced by the empty volume that a failed move back has left there', async () => {
+    const shop = await afterSwitch(DATABASE, 1, true);
+    await shop.sim.acts.refuseDataWork(shop.sim.cluster, shop.from as MachineId, false);
+    expect(await shop.cli.run('move', 'demo', 'shop_db', shop.from, '--max-downtime', '1s')).toBe(1);
+    await shop.destroy();
     await shop.wait(60_000);
     expect(shop.writesOn(shop.from)).not.toMatchObject(shop.delivered);
     expect((await shop.untilDown()).map(({ command }) => command)).not.toContain(shop.back);
