@@ -275,7 +275,7 @@ const waitForMoveAdvice = (cluster: string, { stoppedAt, why, rollout, service, 
 /** An unreachable node may still be taking writes, so only an operator may decide to restore elsewhere. */
 function lostNodeNotice(cluster: string, backup: Backups[number], swarm: SwarmView, machines?: Machines): Notice[] {
   const { service, state, node, snapshot, restoreTo } = backup;
-  if (node === undefined || isUp(node, swarm) || !snapshot || restoreTo === undefined || restoreTo === node) return [];
+  if (node === undefined || isUp(node, swarm) || !snapshot || restoreTo === node) return [];
   if (state === 'AwaitingRestore' || state === 'Running') return [];
   // The final copy of a move has later writes than any backup.
   const move = machines?.record.backups?.move;

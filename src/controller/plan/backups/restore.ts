@@ -93,7 +93,9 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
       const entry = withDumpErrors(input.entry, operation.stage.backup, result, situation.now);
       return { ...fail(operation, `${result.problem}${advice}`, input), ...(!operation.upgrade && { entry }) };
     }
-    if (!result.isCut || failures >= STAGE_RETRY.attempts) return fail(operation, result.problem, input);
+    // Unobserved work has already had ten minutes.
+    if (!result.isCut || result.isUnobserved || failures >= STAGE_RETRY.attempts)
+      return fail(operation, result.problem, input);
     const pauseMs = STAGE_RETRY.firstPauseMs * 2 ** operation.failures;
     return { next: { ...operation, failures, retryAt: situation.now + pauseMs }, work: null };
   }

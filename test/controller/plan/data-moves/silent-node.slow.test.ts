@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
+import { problemsOf } from '../../../../src/model/problems/collect.ts';
 import { labelled, postgres } from '../data/data-cluster.ts';
 import { anOperatedShop } from './operated-shop.ts';
 import { DATABASE } from './shop.ts';
 
-/** A node stays ready, but refuses the data work of a backup or a restore. */
+/** A node does not respond, or stays ready but refuses the data work of a backup or a restore. */
 
 const MINUTE = 60_000;
 
@@ -18,6 +19,20 @@ async function afterSwitch(services: object, workers = 1) {
   await refuse();
   return { ...shop, service, from, refuse };
 }
+
+describe('the only worker, when it is cut off', () => {
+  it('leaves its database the advice to restore the backup, although no node can take that yet', async () => {
+    const shop = await anOperatedShop(DATABASE);
+    const worker = shop.status().backups?.[0]?.node ?? '';
+    await shop.sim.acts.cutOff(shop.sim.cluster, worker as MachineId);
+    const down = () => problemsOf(shop.status()).find(({ awaitsDataNode }) => awaitsDataNode);
+    await shop.until(down);
+    expect(shop.status().backups?.[0]).not.toHaveProperty('restoreTo');
+    expect(down()?.nextSteps?.at(-1)?.command).toBe(SKEP.restoreLostNode('demo', worker));
+    expect(await shop.run(SKEP.restoreLostNode('demo', worker))).toBe(1);
+    expect(shop.text()).toContain('Choose one with --to');
+  });
+});
 
 describe('a destination that refuses data work after the switch', () => {
   it('does not stop the backups of other nodes, and is never advised as the source of a move back', async () => {
@@ -47,7 +62,11 @@ describe('a destination that refuses data work after the switch', () => {
   it('fails a restore there, which then no longer blocks the return', async () => {
     const shop = await afterSwitch(DATABASE);
     await shop.type(`${SKEP.restore('demo', 'shop_db')} --no-wait`);
+    await shop.until(() => shop.backups()?.operation?.kind === 'restore');
+    const startedAt = shop.sim.clock.now();
     await shop.until(() => shop.status().backupRequests?.[0]?.state === 'Failed');
+    // The cleanup cannot be observed either.
+    expect(shop.sim.clock.now() - startedAt).toBeLessThan(25 * MINUTE);
     await shop.type(SKEP.returnToSource('demo', 'shop_db', shop.from));
   });
 });
