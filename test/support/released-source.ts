@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdtempSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -18,8 +18,11 @@ export function unpackRelease(commit: string, ...paths: readonly string[]): stri
 export function buildRelease(commit: string): { readonly directory: string; readonly archive: string } {
   const directory = unpackRelease(commit);
   const archive = join(directory, `skep-linux-${process.arch}.tar`);
-  execFileSync('npm', ['run', 'build', '--', '--noCheck'], { cwd: directory });
-  execFileSync(process.execPath, ['test/env/stage-release.mjs', 'staged'], { cwd: directory });
+  const node = (...args: readonly string[]) => execFileSync(process.execPath, args, { cwd: directory });
+  // The version is built with today's libraries, whose types may have changed.
+  node('node_modules/typescript-7/bin/tsc', '-p', 'tsconfig.build.json', '--noCheck');
+  if (existsSync(join(directory, 'build/bundle.mjs'))) node('build/bundle.mjs');
+  node('test/env/stage-release.mjs', 'staged');
   execFileSync('tar', ['-cf', archive, '-C', join(directory, 'staged'), 'skep']);
   return { directory, archive };
 }
