@@ -104,5 +104,7 @@ function endWithThis(child) {
   };
   process.once('exit', end);
   child.on('exit', () => process.off('exit', end));
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
+  for (const signal of ['SIGINT', 'SIGTERM']) if (process.listenerCount(signal, exit) === 0) process.once(signal, exit);
 }
+
+const exit = () => process.exit(1);
