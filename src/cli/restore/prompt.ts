@@ -164,6 +164,15 @@ export function moveSourceSteps(
   service: string,
   backupAt?: number,
 ): readonly string[] {
+  const source = latestSourceOf(service, moveSourcesIn(status.volumes));
+  return [
+    ...keptSnapshotSteps(status, service),
+    ...(source ? [describeSourceFiles(metadata.name, service, source, backupAt)] : []),
+  ];
+}
+
+/** Names the snapshots of the service that the last move has left, unless its source has the same writes. */
+function keptSnapshotSteps(status: ClusterStatus, service: string): readonly string[] {
   const { move } = status;
   const source = latestSourceOf(service, moveSourcesIn(status.volumes));
   const isSourceUp = status.nodes.some(
@@ -176,7 +185,6 @@ export function moveSourceSteps(
   return [
     ...(snapshot ? [`${describeFinalCopy(service, snapshot)} (docs/guides/moves.md#recover-the-final-snapshot)`] : []),
     ...(round ? [`${describeRound(service, round)} (docs/guides/moves.md#recover-an-earlier-snapshot)`] : []),
-    ...(source ? [describeSourceFiles(metadata.name, service, source, backupAt)] : []),
   ];
 }
 
@@ -275,6 +283,7 @@ export function returnSteps({ metadata, status }: StatusFile, service: string, s
     `Return ${service} to the files that its move set aside on ${node}, which have all writes up to ${time}${comparison && !source.isDiverged ? `. ${comparison}` : ''}`,
     `Stop ${group}, swap in those files, and restart on ${node}. Clients are disconnected${fencing}`,
     `${service} loses all changes made after ${time}${others.length > 0 ? `, also in the volumes of ${others.join(', ')}` : ''}. Its current data is kept, if its node still exists${source.isDiverged ? `. Note that ${describeDivergence(service, source)}` : ''}`,
+    ...keptSnapshotSteps(status, service),
     ...unreturnedFilesSteps(status, [service, ...(sharedWith ?? []), ...others], source),
     ...(undoImage !== undefined && Date.parse(replacedAt) > until
       ? [`Run ${undoImage} again, as before the last major upgrade. Revert the compose file too`]

@@ -214,7 +214,8 @@ function restrictedPlan(cluster: ExistingCluster, fallbackSteps: readonly Step[]
   const next = nextRecord(situation, { ready: false, backups: resumePlan.nextRecord });
   const recordSteps = next ? [recordStep(next, recordWriteReason(record, next))] : [];
   const batch = [...recordSteps, ...steps, ...resumePlan.steps];
-  return { ...EMPTY, batch, waits: [resumePlan.wait, ...waits], differences, holds };
+  const { wait, hold } = resumePlan;
+  return { ...EMPTY, batch, waits: [wait, ...waits], differences, holds: hold ? [...holds, hold] : holds };
 }
 
 /**

@@ -9,6 +9,7 @@ import { pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
 import { keptRoundOf, keptSnapshotOf } from '../../model/problems/recovery-steps.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import { ALL_CHANGES } from '../plan/lifecycle/effective-spec.ts';
 import { withObservedDowntime } from '../plan/moves/observe-move.ts';
 import type { StatusInput } from './status-input.ts';
@@ -27,8 +28,10 @@ export function moveOf({ record, observed, plan }: StatusInput): Pick<ClusterSta
   const isDelivering = move.finalVersion !== undefined && isStoppedByMove(move);
   const keptSnapshot = isDelivering ? move.copied?.id : keptSnapshotOf(record.backups);
   const keptRound = keptRoundOf(record.backups);
-  // The prompt of a restore names the snapshot.
-  const isNeeded = (keptSnapshot || keptRound) && servicesInMove(move).some((name) => record.backups?.services[name]);
+  // The prompt of a restore names the snapshot, and so does the alert of a service whose node is lost.
+  const isNeeded =
+    (keptSnapshot || keptRound) &&
+    servicesInMove(move).some((name) => record.backups?.services[name] || (swarm && hasLostNode(name, swarm)));
   if (move.phase === 'over' && observed.now - move.since > FINISHED_MOVE_VISIBLE_MS && !isNeeded) return {};
   const { service, others, from, to, asked, awayMs } = move;
   const downtime = awayMs === undefined ? {} : { awaySeconds: Math.round(awayMs / 1_000) };
@@ -48,6 +51,12 @@ export function moveOf({ record, observed, plan }: StatusInput): Pick<ClusterSta
       ...(keptRound && { keptRound }),
     },
   };
+}
+
+function hasLostNode(service: string, { services, members }: SwarmView): boolean {
+  const view = services.find(({ name }) => name === service);
+  const pin = view && pinnedNodeFromConstraints(view);
+  return Boolean(pin) && !members.some(({ hostname, state }) => hostname === pin && state !== 'down');
 }
 
 /** Whether a service that has moved has not run yet or is not verified, while both nodes are ready for a move back. */

@@ -108,9 +108,12 @@ export function keptSnapshotOf({ move, services }: MoveRecord): string | undefin
   return isUnknown ? UNKNOWN_SNAPSHOT : move.copied?.id;
 }
 
-/** The same for the snapshot of the last round, if the source failed before the final copy was known to be complete. */
-export const keptRoundOf = ({ move, services }: MoveRecord): string | undefined =>
-  move?.keepsRounds && !isSuperseded(move, services) ? move.copied?.id : undefined;
+/** The same for the last round of a move that was canceled before its final copy. The service's next pruning removes it. */
+export function keptRoundOf({ move, services }: MoveRecord): string | undefined {
+  if (!move?.keepsRounds || isSuperseded(move, services)) return undefined;
+  const { prunedAt = 0, forgottenAt = 0 } = services[move.service] ?? {};
+  return Math.max(prunedAt, forgottenAt) > move.roundAt ? undefined : move.copied?.id;
+}
 
 /**
  * The steps that precede `recoverySteps`, for the copies that a move has left and that no command can use now.

@@ -6,7 +6,7 @@ export const UNKNOWN_SNAPSHOT = 'unknown';
 
 const GUIDE = ' (docs/guides/moves.md#recover-the-final-snapshot)';
 
-/** Reads the snapshot of the last round of a move whose source failed before the final copy. */
+/** Reads the snapshot of the last round of a move that was canceled before its final copy. */
 export const saveRoundStep = (snapshot: string): NextStep =>
   commandStep(
     'the canceled move left a copy of the files of the running service. It is later than any backup, but may be inconsistent. Before you use older data or none, save that snapshot: ',

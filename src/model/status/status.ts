@@ -69,7 +69,7 @@ const move = z.strictObject({
     .string()
     .optional()
     .describe(
-      'The last snapshot of the running service, if the source failed before the final copy; present until the next backup or restore of its services',
+      'The last snapshot of the running service, if the move was canceled before its final copy; present until the next backup, pruning or restore of its services',
     ),
 });
 

@@ -99,7 +99,7 @@ export function targetNode(
   const target = to ?? restoreTo;
   if (target === undefined)
     throw new CliError(
-      `no available node meets the placement constraints of ${service}. Choose one with --to ${allowed}`,
+      `no available node meets the placement constraints of ${service}. Add a node that does, or choose one with --to ${allowed}`,
     );
   return target;
 }

@@ -68,7 +68,8 @@ export function remainingSnapshots(
   snapshots: readonly WorldSnapshot[],
   { service, act }: Pick<DataWork, 'service' | 'act'>,
 ): WorldSnapshot[] {
-  if (act.kind === 'forget') return snapshots.filter(({ id }) => !act.backups.includes(id));
+  const isRound = (snapshot: WorldSnapshot) => snapshot.service === service && !snapshot.way && !snapshot.isFinal;
+  if (act.kind === 'forget') return snapshots.filter((one) => !act.backups.includes(one.id) && !isRound(one));
   if (act.kind !== 'aside' || act.keepsRounds) return [...snapshots];
   const latest = snapshots.findLast((snapshot) => snapshot.isFinal && snapshot.service === service)?.at ?? 0;
   return snapshots.filter(

@@ -1,9 +1,10 @@
 import type { BackupsRecord } from '../../../model/data/backups.ts';
 import { isStoppedByMove, type Move } from '../../../model/data/move.ts';
 import { servicesStoppedBy } from '../../../model/data/operation.ts';
+import type { Hold } from '../../../model/hold.ts';
 import type { Wait } from '../../../model/plan.ts';
 import type { Step } from '../../../model/step.ts';
-import { isFinishingWithoutSource } from '../moves/failed-source.ts';
+import { failedSourceHold, hasNoWayBack } from '../moves/failed-source.ts';
 import { cancelMove } from '../moves/move.ts';
 import { isLive, type Situation } from '../situation.ts';
 import { planBackups } from './backups.ts';
@@ -14,6 +15,8 @@ export interface StoppedServicesPlan {
   /** The state to persist in the record first. */
   readonly nextRecord: BackupsRecord | null;
   readonly wait: Wait;
+  /** Why a move that continues without its source has not started the services yet. */
+  readonly hold?: Hold;
 }
 
 const RECHECK_MS = 250;
@@ -37,15 +40,17 @@ export function planStoppedServices(situation: Situation): StoppedServicesPlan |
       wait,
     };
   const plan = planBackups(situation);
+  const hold = isMoving && isLive(situation) && failedSourceHold(move, situation);
   return (
     plan && {
       steps: plan.steps,
       nextRecord: plan.nextRecord,
       wait: { ...wait, recheckMs: plan.requeueAfterMs ?? RECHECK_MS },
+      ...(hold && { hold }),
     }
   );
 }
 
-/** Whether a cancellation could leave the services down, although the repository has their final copy. */
+/** Whether a cancellation could leave the services down, although the move can still deliver their data. */
 const mayHaveLostSource = (move: Move, situation: Situation): boolean =>
-  isLive(situation) ? isFinishingWithoutSource(move, situation) : move.finalVersion !== undefined;
+  isLive(situation) ? hasNoWayBack(move, situation) : move.finalVersion !== undefined;

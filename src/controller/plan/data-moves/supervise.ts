@@ -3,7 +3,7 @@ import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts'
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import { nodeNamed } from '../data/users.ts';
-import { isCopyingBeforeTermination, isFinishingWithoutSource } from '../moves/failed-source.ts';
+import { hasNoWayBack } from '../moves/failed-source.ts';
 import { runningJob } from '../moves/observe-move.ts';
 import type { Node } from '../nodes.ts';
 import { isAborted, maintenanceWindowHold } from '../rollout/pace.ts';
@@ -18,14 +18,13 @@ export function superviseMove(move: Move, situation: LiveSituation): MoveOrder |
   const source = nodeNamed(move.from, situation);
   const destination = nodeNamed(move.to, situation);
   const cancel = (why: string): MoveOrder => ({ kind: 'cancel', why });
-  // A cancellation would leave the service down, which only the prompt of `skep move` warns of.
-  if (isFinishingWithoutSource(move, situation)) return undefined;
+  // Only `skep move` cancels such a move, because its prompt warns of the outage.
+  if (hasNoWayBack(move, situation)) return undefined;
   const abort = isAborted(record);
   if (abort) return { kind: 'abort', why: `the rollout was aborted by ${abort.by}` };
   // The switch is observed one reconciliation before the next phase is recorded.
   const service = swarm.services.find(({ name }) => name === move.service);
   if (move.isWhole && service && pinnedNodeFromConstraints(service) === move.to) return undefined;
-  if (isCopyingBeforeTermination(move, situation)) return undefined;
   if (!source || hasFailed(source)) return cancel(`${move.from} has failed or is being terminated`);
   if (!destination?.member || hasFailed(destination)) return cancel(`${move.to} has failed or is being removed`);
   if (isDiscarded(destination.member.labels)) return cancel(`${move.to} has the label ${LABEL.data}=discard`);

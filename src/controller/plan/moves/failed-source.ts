@@ -1,11 +1,10 @@
 import { SKEP } from '../../../model/commands.ts';
-import type { Move } from '../../../model/data/move.ts';
+import { DOWNTIME_PHASES, type Move } from '../../../model/data/move.ts';
 import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { saveSnapshotStep } from '../../../model/problems/save-snapshot.ts';
-import { reachableNode } from '../backups/data-nodes.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 
@@ -54,17 +53,23 @@ export const isFinishingWithoutSource = (move: Move, situation: LiveSituation): 
  * Whether a source with a termination notice takes the final copy of a service that is already stopped. It has seconds or
  * minutes left, so the service must not return to it. The downtime limit applies until the copy is uploaded.
  */
-export function isCopyingBeforeTermination({ from, stoppedAt }: Move, situation: LiveSituation): boolean {
+function isCopyingBeforeTermination({ from, phase }: Move, situation: LiveSituation): boolean {
   const source = memberNamed(from, situation);
-  return stoppedAt !== undefined && source?.member?.state === 'ready' && isTerminating(source);
+  return DOWNTIME_PHASES.includes(phase) && source?.member?.state === 'ready' && isTerminating(source);
 }
 
-/** The move with `keepsRounds` if it starts its cleanup while the snapshot of a round may have the latest writes that exist. */
-export function withKeptRounds(move: Move, situation: LiveSituation): Move {
-  if (move.phase !== 'tidy' || !move.copied || move.finalVersion !== undefined) return move;
-  const mayBeLost = isSourceUnusable(move, situation) || reachableNode(move.from, situation) === null;
-  return mayBeLost ? { ...move, keepsRounds: true } : move;
-}
+/** Whether a cancellation would leave the stopped service down, although the move can still deliver every write. */
+export const hasNoWayBack = (move: Move, situation: LiveSituation): boolean =>
+  isFinishingWithoutSource(move, situation) || isCopyingBeforeTermination(move, situation);
+
+/**
+ * Why a move that still needs its source ends now, or null. Until it has ended, no advice names its snapshots, and a restore
+ * would wait behind it.
+ */
+export const reasonSourceLost = ({ from, isWhole }: Move, { swarm }: LiveSituation): string | null =>
+  isWhole || swarm.members.some(({ hostname, state }) => hostname === from && state !== 'down')
+    ? null
+    : `${from} is down or has left the swarm`;
 
 /** Why a move without its source cannot finish. Null while the destination exists: one that is down may return before the source. */
 export function reasonDestinationLost({ to }: Move, situation: LiveSituation): string | null {

@@ -186,8 +186,13 @@ function isRunningAgain(
  */
 export function cancelMove(move: Move, now: number, reason: string): Move {
   if (['aside', 'return', 'tidy', 'over'].includes(move.phase)) return move;
-  const { version } = move;
-  const cancellation = { why: reason, ...(version !== undefined && { version }) };
+  const { version, copied, finalVersion } = move;
+  const cancellation = {
+    why: reason,
+    ...(version !== undefined && { version }),
+    // skep notices the failure of a source only after a while, so this does not depend on that node's state.
+    ...(copied && finalVersion === undefined && { keepsRounds: true as const }),
+  };
   return enterPhase(move, move.stoppedAt === undefined ? cleanupPhaseOf(move) : 'return', now, cancellation);
 }
 

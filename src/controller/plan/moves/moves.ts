@@ -6,7 +6,7 @@ import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
 import type { LiveSituation } from '../situation.ts';
-import { isFinishingWithoutSource, reasonDestinationLost, withKeptRounds } from './failed-source.ts';
+import { isFinishingWithoutSource, reasonDestinationLost, reasonSourceLost } from './failed-source.ts';
 import { checkImages } from './image-check.ts';
 import { cancelMove, planMove } from './move.ts';
 import { isDeploying, observeMove, withObservedDowntime } from './observe-move.ts';
@@ -139,7 +139,10 @@ function applyLimits(move: Move, situation: LiveSituation): Move {
     const loss = reasonDestinationLost(move, situation);
     return loss === null ? move : cancelMove(move, situation.now, loss);
   }
-  const reason = move.why === undefined && move.phase !== 'aside' && reasonToStopWaiting(move, false, situation);
+  if (move.why !== undefined || move.phase === 'aside') return move;
+  const loss = reasonSourceLost(move, situation);
+  if (loss !== null) return cancelMove(move, situation.now, loss);
+  const reason = reasonToStopWaiting(move, false, situation);
   return reason ? cancelMove(withoutPatience(move), situation.now, reason) : move;
 }
 
@@ -220,8 +223,7 @@ function pollInterval(move: Move, now: number): number {
 }
 
 /** The plan that records a move's new phase together with its work, before that work starts. */
-function recordPhase(next: Move, situation: LiveSituation): MovesPlan {
-  const move = withKeptRounds(next, situation);
+function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
   const previousWork = situation.record.backups?.work;
   const work = workForPhase(move, situation);
   const finishedWork = move.phase === 'over' && previousWork ? { ...previousWork, isOver: true as const } : null;

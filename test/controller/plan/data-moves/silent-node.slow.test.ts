@@ -30,7 +30,7 @@ describe('the only worker, when it is cut off', () => {
     expect(shop.status().backups?.[0]).not.toHaveProperty('restoreTo');
     expect(down()?.nextSteps?.at(-1)?.command).toBe(SKEP.restoreLostNode('demo', worker));
     expect(await shop.run(SKEP.restoreLostNode('demo', worker))).toBe(1);
-    expect(shop.text()).toContain('Choose one with --to');
+    expect(shop.text()).toContain('Add a node that does');
   });
 });
 
