@@ -5,6 +5,7 @@ import { SKEP } from '../../model/commands.ts';
 import type { Move } from '../../model/data/move.ts';
 import type { ClusterView } from '../../model/observed.ts';
 import type { Intent } from '../../model/record.ts';
+import { isTerminating } from '../../model/terminating-machine.ts';
 import type { ClusterSession } from '../../operations/cluster-session.ts';
 import { type AddCommand, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
@@ -23,10 +24,13 @@ const DEFAULT_MAX_DOWNTIME_MS = 5 * 60_000;
 function describeCancellation(
   service: string,
   { from, to, finalVersion, copied }: Move,
-  { swarm }: ClusterView,
+  { swarm, infrastructure }: ClusterView,
 ): string {
   const members = swarm.ok ? swarm.value?.members : undefined;
-  if (!members || members.some(({ hostname, state }) => hostname === from && state !== 'down'))
+  const isUp = !members || members.some(({ hostname, state }) => hostname === from && state !== 'down');
+  if (isUp && infrastructure.machines.some((machine) => machine.id === from && isTerminating(machine)))
+    return `cancel the move, although ${from} is being terminated. ${service} then stays down, or goes down with that node. Without this cancellation, skep tries to start it on ${to} with its data`;
+  if (isUp)
     return `cancel the move, and run ${service} on ${from} with its current data. If it has been switched to ${to} by then, move it back`;
   const snapshot =
     finalVersion !== undefined && copied

@@ -101,7 +101,7 @@ const isSuperseded = (move: Move, services: MoveRecord['services']): boolean =>
 
 /** The final snapshot of the last move, however that ended, until its services have been backed up or restored. */
 export function keptSnapshotOf({ move, services }: MoveRecord): string | undefined {
-  if (!move || (move.phase !== 'over' && move.why === undefined)) return undefined;
+  if (!move || (move.phase !== 'aside' && move.phase !== 'over' && move.why === undefined)) return undefined;
   const isUnknown = move.finalVersion === undefined;
   if (isUnknown && (move.why === undefined || !move.finalCopies)) return undefined;
   if (isSuperseded(move, services)) return undefined;

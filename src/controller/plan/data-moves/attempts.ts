@@ -105,12 +105,16 @@ interface FailedAside {
   readonly move: Move;
 }
 
-/** The failure on this node, while the services of its move are still on the destination. */
-export function failedAsideOn(node: Node, { record, copies, swarm }: LiveSituation): FailedAside | undefined {
+/**
+ * The failure on this node, while the services of its move are still on a destination that works. Without that node, a
+ * repetition could remove the only snapshots with their latest writes, which a later move from there has left.
+ */
+export function failedAsideOn(node: Node, situation: LiveSituation): FailedAside | undefined {
+  const { record, copies, swarm } = situation;
   return copies.flatMap((copy) => {
     const move = copy.disk?.node === node.member?.hostname && moveThatLeftInPlace(copy, record, swarm.services);
     const attempt = move && record.rollout?.moves?.find(({ at }) => at === move.asked);
-    return move && attempt ? { attempt, move } : [];
+    return move && attempt && reachableNode(move.to, situation) ? { attempt, move } : [];
   })[0];
 }
 

@@ -5,6 +5,7 @@ import type { Hold } from '../../../model/hold.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { saveSnapshotStep } from '../../../model/problems/save-snapshot.ts';
+import { isTerminating } from '../../../model/terminating-machine.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 
@@ -19,14 +20,10 @@ function memberNamed(hostname: string, { nodes }: LiveSituation): Node | undefin
   return named.find(({ member }) => member?.state !== 'down') ?? named[0];
 }
 
-/** A machine that only may be reclaimed, or that the spec no longer lists, can still run a service. */
-const isTerminating = ({ machine: { leaving, instance } }: Node): boolean =>
-  leaving?.cause === 'spot' || leaving?.cause === 'terminating' || instance?.state === 'terminated';
-
 /** Whether the service could not return to the source of its move now. */
 function isSourceUnusable({ from }: Move, situation: LiveSituation): boolean {
   const source = memberNamed(from, situation);
-  return source?.member?.state !== 'ready' || source.machine.state === 'stopped' || isTerminating(source);
+  return source?.member?.state !== 'ready' || source.machine.state === 'stopped' || isTerminating(source.machine);
 }
 
 /**
@@ -55,7 +52,7 @@ export const isFinishingWithoutSource = (move: Move, situation: LiveSituation): 
  */
 function isCopyingBeforeTermination({ from, phase }: Move, situation: LiveSituation): boolean {
   const source = memberNamed(from, situation);
-  return DOWNTIME_PHASES.includes(phase) && source?.member?.state === 'ready' && isTerminating(source);
+  return DOWNTIME_PHASES.includes(phase) && source?.member?.state === 'ready' && isTerminating(source.machine);
 }
 
 /** Whether a cancellation would leave the stopped service down, although the move can still deliver every write. */
@@ -74,7 +71,7 @@ export const reasonSourceLost = ({ from, isWhole }: Move, { swarm }: LiveSituati
 /** Why a move without its source cannot finish. Null while the destination exists: one that is down may return before the source. */
 export function reasonDestinationLost({ to }: Move, situation: LiveSituation): string | null {
   const destination = memberNamed(to, situation);
-  return destination && !isTerminating(destination) ? null : `${to} no longer exists or is being terminated`;
+  return destination && !isTerminating(destination.machine) ? null : `${to} no longer exists or is being terminated`;
 }
 
 /** The hold for a move that is late without its source, or was canceled and has left its service down. Otherwise null. */

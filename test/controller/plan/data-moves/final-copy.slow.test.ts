@@ -131,6 +131,29 @@ describe('the source of skep move', () => {
     expect(shop.text()).toContain(`answer no and run: ${command}`);
   });
 
+  it('has it kept by a retry of the rollout, although an earlier move to that node has failed to set its files aside', async () => {
+    const shop = await anOperatedShop(DATABASE, 2);
+    const { acts, cluster } = shop.sim;
+    const move = () => shop.backups()?.move;
+    shop.commit('second');
+    await shop.untilPhase('start');
+    const [first, second] = [move()?.from as MachineId, move()?.to as MachineId];
+    await acts.refuseDataWork(cluster, first);
+    await shop.untilPhase('over');
+    await acts.refuseDataWork(cluster, first, false);
+    await shop.wait(3 * MINUTE);
+    const third = shop.machines().find((id) => id.includes('web') && id !== first && id !== second) ?? '';
+    await moveUntil(shop, third, () => move()?.from === second && move()?.phase === 'bring');
+    const snapshot = move()?.copied?.id ?? '';
+    await acts.removeMachine(cluster, second);
+    await shop.wait(3 * MINUTE);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.wait(MINUTE);
+    expect(shop.world().copies?.map(({ id }) => id)).toContain(snapshot);
+    expect(firstCommandFor('shop_db', shop)).toBe(ON_SERVER.saveSnapshot(snapshot));
+    await shop.type(SKEP.returnToSource('demo', 'shop_db', first));
+  });
+
   it('has it named by the prompt of a return too, if the move was a move back', async () => {
     const shop = await anOperatedShop(DATABASE);
     const move = () => shop.backups()?.move;
@@ -164,6 +187,22 @@ describe('a move that finishes without its source', () => {
 });
 
 describe('a pause', () => {
+  it('after the switch does not hide the final snapshot if both nodes are lost', async () => {
+    const shop = await anOperatedShop(DATABASE, 2);
+    const { acts, cluster } = shop.sim;
+    shop.commit('second');
+    await shop.untilPhase('start');
+    const { from = '', to = '', copied } = shop.backups()?.move ?? {};
+    await acts.refuseDataWork(cluster, from as MachineId);
+    await shop.untilPhase('aside');
+    await shop.type('skep pause demo');
+    await shop.wait(MINUTE);
+    for (const id of [from, to]) await acts.removeMachine(cluster, id as MachineId);
+    await shop.wait(3 * MINUTE);
+    expect(shop.backups()?.move?.phase).toBe('aside');
+    expect(firstCommandFor('shop_db', shop)).toBe(ON_SERVER.saveSnapshot(copied?.id ?? ''));
+  });
+
   it('keeps a restored service scaled to 0, while an operator fills its volume from the final snapshot', async () => {
     const shop = await anOperatedShop(DATABASE);
     const scaleTo = (replicas: number) =>

@@ -122,6 +122,17 @@ describe('skep move during a move', () => {
     expect([await cli.run('move', 'demo', 'shop_db', shop.from), shop.pin()], said(cli)).toEqual([0, shop.from]);
   });
 
+  it('warns of the outage if the source is being terminated', async () => {
+    const shop = await twoWorkers();
+    const { acts, cluster, clock } = shop.sim;
+    shop.start();
+    await shop.untilPhase('last-bring');
+    await acts.announce(cluster, shop.from as never, { cause: 'spot', at: clock.now() + 2 * MINUTE });
+    const cli = await createCliBeside(shop.sim, { answer: 'no' });
+    await cli.run('move', 'demo', 'shop_db', shop.from);
+    expect(said(cli)).toContain(`although ${shop.from} is being terminated`);
+  });
+
   it('says that a cancellation starts nothing if the source is lost, and names the final snapshot', async () => {
     const shop = await twoWorkers();
     shop.start();
