@@ -3,7 +3,7 @@
 #
 # SKEP_PAIRS            per line, separated by tabs: the node's paths of a volume and of the volume for its contents
 # SKEP_IS_OVER          set: the move is over, so its partial download and its intermediate snapshots are removed
-# SKEP_KEEPS_SNAPSHOTS  set: those snapshots stay, because the move has no final copy
+# SKEP_KEEPS_SNAPSHOTS  set: those snapshots stay, because they may be the last copy
 . "${0%/*}/common.sh"
 . "${0%/*}/repository.sh"
 . "${0%/*}/areas.sh"

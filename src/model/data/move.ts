@@ -50,7 +50,7 @@ export const moveSchema = z.object({
   version: z.exactOptional(z.number()),
   /** Set once a final copy is in the repository: the version of the stopped service for which `copied` has every write. */
   finalVersion: z.exactOptional(z.number()),
-  /** True if the move was canceled without a final copy. The snapshots of its rounds stay, because the source may be lost. */
+  /** True: the cleanup removes no snapshot of a round, which may be the last copy. Set without a final copy, and to repeat `aside`. */
   keepsRounds: z.exactOptional(z.literal(true)),
   /** For a rollout's move, or the cleanup after any move: since when every attempt to observe its work has failed. */
   unobservedSince: z.exactOptional(z.number()),

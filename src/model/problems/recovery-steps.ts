@@ -110,7 +110,7 @@ export function keptSnapshotOf({ move, services }: MoveRecord): string | undefin
 
 /** The same for the last round of a move that was canceled before its final copy. The service's next pruning removes it. */
 export function keptRoundOf({ move, services }: MoveRecord): string | undefined {
-  if (!move?.keepsRounds || isSuperseded(move, services)) return undefined;
+  if (!move?.keepsRounds || move.why === undefined || isSuperseded(move, services)) return undefined;
   const { prunedAt = 0, forgottenAt = 0 } = services[move.service] ?? {};
   return Math.max(prunedAt, forgottenAt) > move.roundAt ? undefined : move.copied?.id;
 }

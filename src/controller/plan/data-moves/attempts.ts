@@ -105,31 +105,39 @@ interface FailedAside {
   readonly move: Move;
 }
 
-/**
- * The failure on this node, while the services of its move are still on a destination that works. Without that node, a
- * repetition could remove the only snapshots with their latest writes, which a later move from there has left.
- */
-export function failedAsideOn(node: Node, situation: LiveSituation): FailedAside | undefined {
-  const { record, copies, swarm } = situation;
+/** The failure on this node, while the services of its move are still on the destination. */
+export function failedAsideOn(node: Node, { record, copies, swarm }: LiveSituation): FailedAside | undefined {
   return copies.flatMap((copy) => {
     const move = copy.disk?.node === node.member?.hostname && moveThatLeftInPlace(copy, record, swarm.services);
     const attempt = move && record.rollout?.moves?.find(({ at }) => at === move.asked);
-    return move && attempt && reachableNode(move.to, situation) ? { attempt, move } : [];
+    return move && attempt ? { attempt, move } : [];
   })[0];
 }
 
-/** The hold on the replacement of a node with such a move. Null after `skep retry --rollout`, if that phase can run. */
-export function failedAsideHold({ machine }: Node, { attempt, move }: FailedAside, situation: Situation): Hold | null {
+/**
+ * The hold on the replacement of a node with such a move. Null after `skep retry --rollout`, if that phase can run. It does not
+ * run without the destination, because it would replace the record of a later move, which names the latest snapshots.
+ */
+export function failedAsideHold(
+  { machine }: Node,
+  { attempt, move }: FailedAside,
+  situation: LiveSituation,
+): Hold | null {
   const { volumes, from, to } = attempt;
-  const prerequisite = returnPrerequisite(situation.record);
-  if (!isSinceRetry(attempt, situation) && !prerequisite) return null;
-  return {
+  const { cluster } = situation.record;
+  const hold = {
     reason: 'ReplacementHeld',
     what: `replace ${machine.id}`,
     why: `${volumes.join(', ')} has moved to ${to}, but skep could not set the old files aside on ${from}: ${move.trouble}`,
-    ...clearedBy(prerequisite, commandStep('fix the cause, and run ', SKEP.retry(situation.record.cluster, 'rollout'))),
-    ask: 'retry',
-  };
+  } as const;
+  if (reachableNode(to, situation) === null) {
+    const advice = `${to} is unreachable or lost. To choose between the files on ${from} and the other copies, follow the steps for ${move.service} in `;
+    return { ...hold, ...clearedBy(commandStep(advice, SKEP.status(cluster))) };
+  }
+  const prerequisite = returnPrerequisite(situation.record);
+  if (!isSinceRetry(attempt, situation) && !prerequisite) return null;
+  const retry = commandStep('fix the cause, and run ', SKEP.retry(cluster, 'rollout'));
+  return { ...hold, ...clearedBy(prerequisite, retry), ask: 'retry' };
 }
 
 /** Whether the attempt was canceled, its destination has nothing but its download, and its source has the original. */

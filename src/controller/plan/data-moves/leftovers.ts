@@ -5,6 +5,7 @@ import { parseReplacedVolume, replacedIdOf, replacedKeyOf } from '../../../model
 import { describeDisplacement } from '../../../model/data/volume-locations.ts';
 import { copiesOfSources, isCurrent, nodesOfCopies, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { type Advice, commandStep } from '../../../model/diagnosis.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import {
   lastBackupOfData,
   recoverySteps,
@@ -94,7 +95,12 @@ function outdatedCopyOf(copy: VolumeCopy, removal: Advice, situation: LiveSituat
   const isReachable = ({ disk }: VolumeCopy): boolean => reachableNode(disk?.node ?? '', situation) !== null;
   const service = swarm.services.find((user) => !isJob(user) && user.localData.includes(name));
   const files = moveSourceOf(copy, record, swarm.services);
-  if (current.length === 0 || current.some((other) => other.mark !== 'lost' && isReachable(other)))
+  // The record has no copy on a node that discards its data.
+  const pin = current.length === 0 && service && pinnedNodeFromConstraints(service);
+  const isAvailable = pin
+    ? reachableNode(pin, situation) !== null
+    : current.length === 0 || current.some((other) => other.mark !== 'lost' && isReachable(other));
+  if (isAvailable)
     return {
       obstacle: `the service of ${name} now has its data on another node, and the copy that it left here may have writes that the current data lacks`,
       steps: [
@@ -104,7 +110,7 @@ function outdatedCopyOf(copy: VolumeCopy, removal: Advice, situation: LiveSituat
         removal,
       ],
     };
-  const nodes = nodesOfCopies(current);
+  const nodes = pin ? [pin] : nodesOfCopies(current);
   const obstacle = `${name} may be the only copy of its data, because ${nodes.join(', ')} is unreachable or no longer has that data`;
   if (!service) return { obstacle, steps: [] };
   // `--lost-node` does not apply to a node that has lost only the volume.
@@ -116,7 +122,7 @@ function outdatedCopyOf(copy: VolumeCopy, removal: Advice, situation: LiveSituat
   return {
     obstacle,
     steps: [
-      commandStep(`keep ${name} until ${service.name} has its data again. See `, SKEP.explain(cluster, service.name)),
+      commandStep(`keep ${name} until ${service.name} has its data again. See `, SKEP.status(cluster)),
       ...(files ? [returnPrerequisite(record), ...recoverySteps(condition, cluster, service.name, backup, files)] : []),
     ],
   };

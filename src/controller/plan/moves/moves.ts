@@ -166,7 +166,9 @@ export function startRolloutMove(
 export function repeatAside(ended: Move, situation: LiveSituation): MovesPlan['nextRecord'] {
   const { trouble: _, unobservedSince: __, ...move } = ended;
   const rollout = { lastRequest: lastRequestOf(situation.record.backups?.move) };
-  return recordPhase({ ...move, phase: 'aside', since: situation.now, rollout }, situation).nextRecord;
+  // The rounds in the repository may be those of a later move.
+  const repeated: Move = { ...move, phase: 'aside', since: situation.now, rollout, keepsRounds: true };
+  return recordPhase(repeated, situation).nextRecord;
 }
 
 /**

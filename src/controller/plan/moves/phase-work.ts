@@ -42,7 +42,12 @@ export function workForPhase(move: Move, situation: LiveSituation): RecordedWork
 /** The work of a phase, and the node that does it. Null: the phase has none. */
 export function operationForPhase(move: Move): { readonly hostname: string; readonly act: RecordedWork['act'] } | null {
   const { phase, from, to, sources, rounds, copied, asked, keepsRounds } = move;
-  const renameOperation = { kind: 'aside', sources, mark: asideMarkOf(move) } as const;
+  const renameOperation = {
+    kind: 'aside',
+    sources,
+    mark: asideMarkOf(move),
+    ...(keepsRounds && { keepsRounds }),
+  } as const;
   const { id: backup = '', bytes = 0 } = copied ?? {};
   const suffix = volumeSuffix('before', asked);
   const restore = { kind: 'restore', way: 'files', backup, bytes, sources, mark: suffix, isOfMove: true } as const;
@@ -62,10 +67,7 @@ export function operationForPhase(move: Move): { readonly hostname: string; read
       return { hostname: from, act: renameOperation };
     case 'tidy':
       // A later move reuses data marked as moved, so the node's own earlier data must not get that mark.
-      return {
-        hostname: to,
-        act: { ...renameOperation, ...(!move.isFresh && { mark: suffix }), ...(keepsRounds && { keepsRounds }) },
-      };
+      return { hostname: to, act: move.isFresh ? renameOperation : { ...renameOperation, mark: suffix } };
     default:
       return null;
   }

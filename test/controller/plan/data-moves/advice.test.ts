@@ -126,7 +126,7 @@ describe('the hold of a node with a volume that no service seems to use there', 
 
   it('advises no removal of an earlier copy if the current one is lost on a node that is up', () => {
     const commands = commandsOn(W1, withCopies(aRollout(W2), { mark: 'superseded' }, { mark: 'lost' }));
-    expect(commands).toContain(SKEP.explain('demo', 'shop_db'));
+    expect(commands).toContain(SKEP.status('demo'));
     expect(commands).not.toContain(removal);
   });
 

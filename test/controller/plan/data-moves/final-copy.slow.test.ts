@@ -131,7 +131,7 @@ describe('the source of skep move', () => {
     expect(shop.text()).toContain(`answer no and run: ${command}`);
   });
 
-  it('has it kept by a retry of the rollout, although an earlier move to that node has failed to set its files aside', async () => {
+  it('has it kept by a retry and a return, although an earlier move to that node has failed to set its files aside', async () => {
     const shop = await anOperatedShop(DATABASE, 2);
     const { acts, cluster } = shop.sim;
     const move = () => shop.backups()?.move;
@@ -151,7 +151,11 @@ describe('the source of skep move', () => {
     await shop.wait(MINUTE);
     expect(shop.world().copies?.map(({ id }) => id)).toContain(snapshot);
     expect(firstCommandFor('shop_db', shop)).toBe(ON_SERVER.saveSnapshot(snapshot));
+    const [step] = shop.status().holds.find(({ what }) => what === `replace ${first}`)?.nextSteps ?? [];
+    await shop.run(step?.command ?? '');
+    expect(shop.text()).toContain(SKEP.returnToSource('demo', 'shop_db', first));
     await shop.type(SKEP.returnToSource('demo', 'shop_db', first));
+    expect(shop.world().copies?.map(({ id }) => id)).toContain(snapshot);
   });
 
   it('has it named by the prompt of a return too, if the move was a move back', async () => {

@@ -264,6 +264,22 @@ describe('a destination that is destroyed after the source has failed to set its
     expect(shop.writesOn(shop.from)).toMatchObject(shop.delivered);
   });
 
+  it.each([true, false])('leaves no advice to remove them if it was discarded, with moveData: %s', async (moveData) => {
+    const shop = await afterSwitch(DATABASE, 1, true);
+    const { acts, cluster } = shop.sim;
+    await acts.refuseDataWork(cluster, shop.from as MachineId, false);
+    await acts.freeze(cluster, shop.to as MachineId);
+    await shop.wait(180_000);
+    await acts.labelByHand(cluster, shop.to as MachineId, { 'skep.data': 'discard' });
+    shop.commit('second', { moveData });
+    await shop.wait(240_000);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.wait(120_000);
+    const holds = JSON.stringify(shop.status().holds);
+    expect(holds).toContain(SKEP.status('demo'));
+    expect(holds).not.toContain('docker volume rm');
+  });
+
   it('is still replaced by those files after a move back that copied nothing', async () => {
     const shop = await afterSwitch(DATABASE, 1, true);
     await shop.destroy();
