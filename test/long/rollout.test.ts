@@ -87,8 +87,11 @@ describe('a rollout on real engines', { timeout: 1_200_000 }, () => {
   it('continues when the leader is lost and a worker dies midway', async () => {
     const before = await c.nodes();
     await declare(overrides(3, 2));
+    // A node that is still joining may lose the only manager that it knows. It then never starts, and the spec allows no retry.
     await c.until('a new manager', (f) =>
-      f.status.nodes.some(({ name, pool }) => pool === 'managers' && !before.includes(name)),
+      f.status.nodes.some(
+        ({ name, pool, state }) => pool === 'managers' && state === 'ready' && !before.includes(name),
+      ),
     );
     await c.engine.docker('kill', await c.node('web'));
     // Of the old ones: a machine that goes before it was ready is one that never started, and the document allows none.

@@ -79,7 +79,8 @@ function replacementHold(unhealthy: UnhealthyNode, checked: readonly CheckedNode
   if (neverJoined(unhealthy)) {
     const failed = failedStartups(node, checked, record);
     if (failed >= pool.health.startupRetries) {
-      const why = `${symptom.what}, and the previous ${failed} machines also failed to join`;
+      const others = failed > 0 ? `the previous ${failed} machines also failed to join` : 'health.startupRetries is 0';
+      const why = `${symptom.what}, and ${others}`;
       return {
         ...held('StartupFailed', why, commandStep('', SKEP.retry(record.cluster, 'nodes'), ', or change the spec')),
         ask: 'retry',
