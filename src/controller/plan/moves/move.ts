@@ -138,7 +138,12 @@ function afterRemoval(move: Move, { result, isDelivered, now }: MoveObservation)
   const { why: _, ...switchedMove } = move;
   if (move.isWhole && isDelivered) return enterPhase(switchedMove, 'aside', now);
   // With a complete copy, the service may have run on the destination unseen, so both copies stay.
-  return enterPhase(move, move.isWhole ? 'over' : cleanupPhaseOf(move), now, { why: 'the service was removed' });
+  return enterPhase(
+    move,
+    move.isWhole ? 'over' : cleanupPhaseOf(move),
+    now,
+    cancellationOf(move, 'the service was removed'),
+  );
 }
 
 const limitNameOf = ({ rollout }: Move): string => (rollout ? 'rollout.maxDowntime' : '--max-downtime');
@@ -186,15 +191,16 @@ function isRunningAgain(
  */
 export function cancelMove(move: Move, now: number, reason: string): Move {
   if (['aside', 'return', 'tidy', 'over'].includes(move.phase)) return move;
-  const { version, copied, finalVersion } = move;
-  const cancellation = {
-    why: reason,
-    ...(version !== undefined && { version }),
-    // skep notices the failure of a source only after a while, so this does not depend on that node's state.
-    ...(copied && finalVersion === undefined && { keepsRounds: true as const }),
-  };
+  const { version } = move;
+  const cancellation = { ...cancellationOf(move, reason), ...(version !== undefined && { version }) };
   return enterPhase(move, move.stoppedAt === undefined ? cleanupPhaseOf(move) : 'return', now, cancellation);
 }
+
+/** skep notices the failure of a source only after a while, so the rounds stay whatever that node's state. */
+const cancellationOf = ({ copied, finalVersion }: Move, why: string): Partial<Move> => ({
+  why,
+  ...(copied && finalVersion === undefined && { keepsRounds: true }),
+});
 
 /** Before its first download, a move has not touched the destination's volumes, and must not empty them. */
 const cleanupPhaseOf = ({ phase, rounds }: Move): Move['phase'] => (phase === 'copy' && rounds === 0 ? 'over' : 'tidy');
