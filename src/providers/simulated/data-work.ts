@@ -4,7 +4,15 @@ import { isMoveMark, timeOfMark } from '../../model/data/replaced-data.ts';
 import { type Snapshot, TAG } from '../../model/data/snapshot.ts';
 import { sha256 } from '../../model/hash.ts';
 import type { StackContainer } from '../stacks.ts';
-import { type Contents, EMPTY, replaceContents, setContentsAside, sourceOn, writesIn } from './disk-contents.ts';
+import {
+  type Contents,
+  EMPTY,
+  keepCopiedWrites,
+  replaceContents,
+  setContentsAside,
+  sourceOn,
+  writesIn,
+} from './disk-contents.ts';
 import { addLocalResource, removeLocalResource } from './local-resources.ts';
 import type { WorldTask } from './workload.ts';
 import type { World, WorldHelper, WorldMachine, WorldSnapshot } from './world.ts';
@@ -130,6 +138,7 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
   });
   switch (act.kind) {
     case 'copy':
+      keepCopiedWrites(machine, contentsOf(act.sources).writes);
       world.copies = [
         ...snapshots,
         {

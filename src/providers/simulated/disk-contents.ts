@@ -23,10 +23,18 @@ export function writesIn(world: World, machine: WorldMachine, resource: WorldLoc
       return services.some(({ id, localData }) => id === service && localData.includes(name));
     }),
   );
-  return {
-    ...resource.writes,
-    [`${name} on ${machine.id} since ${at}`]: isWritten ? world.at : Math.min(world.at, Math.max(openedAt, wroteAt)),
-  };
+  const key = `${name} on ${machine.id} since ${at}`;
+  const until = Math.max(openedAt, wroteAt, resource.writes?.[key] ?? 0);
+  return { ...resource.writes, [key]: isWritten ? world.at : Math.min(world.at, until) };
+}
+
+/** A task that vanishes with its service or its node's membership records no last write, but the disk has what was copied from it. */
+export function keepCopiedWrites(machine: WorldMachine, copied: Readonly<Record<string, Writes>>): void {
+  for (const [name, writes] of Object.entries(copied)) {
+    const source = sourceOn(machine, name);
+    if (source?.openedAt === undefined) continue;
+    machine.things = (machine.things ?? []).map((resource) => (resource === source ? { ...source, writes } : resource));
+  }
 }
 
 /** Whether a task or a copy has put anything into it. */
