@@ -112,7 +112,7 @@ export function settleDataJobs(world: World): void {
     const { helper } = machine;
     if (!helper || helper.result !== null) continue;
     if (machine.state !== 'running' || (machine.bootedAt ?? 0) > helper.begunAt)
-      helper.result = { problem: 'its node stopped' };
+      helper.result = { problem: 'its node stopped', isCut: true };
     else if (helper.endsAt <= world.at) {
       helper.result = finish(world, machine, helper);
       const { id, service, act, result } = helper;

@@ -182,7 +182,9 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
   const result = (work && workResultOf(work, situation)) ?? (timeout ? { problem: timeout } : null);
   const { helper } = situation.data ?? {};
   // A pause may have outlasted the time in which the container had to start. Other phases repeat after any failure.
-  if (isCleanup && result?.isCut && helper?.ok && helper.value?.id !== work?.id && move.failures === 0)
+  // A `tidy` that has started is repeated too, because its download would keep a node that nothing else needs.
+  const isRepeatable = helper?.ok && (move.phase === 'tidy' || (isCleanup && helper.value?.id !== work?.id));
+  if (isRepeatable && result?.isCut && move.failures === 0)
     return recordPhase({ ...move, since: situation.now, failures: 1 }, situation);
   const problem = work && workErrorOf(work, situation);
   const images = checkImages(move, situation);

@@ -8,7 +8,7 @@ import { problemsOf } from '../../../../src/model/problems/collect.ts';
 import type { ServiceData } from '../../../../src/providers/service-data.ts';
 import { snapshotsIn } from '../../../../src/providers/simulated/data-work.ts';
 import { installLeader } from '../../../../src/providers/simulated/raft.ts';
-import type { World } from '../../../../src/providers/simulated/world.ts';
+import type { World, WorldMachine } from '../../../../src/providers/simulated/world.ts';
 import { createCliBeside, said } from '../../../cli/support/cli-with-controller.ts';
 import { runAdvice } from '../../../support/run-advice.ts';
 import { app, BACKUPS, HOME, labelled, postgres } from '../data/data-cluster.ts';
@@ -506,6 +506,22 @@ describe("a rollout's move whose work cannot be observed", () => {
     expect(hold?.nextSteps?.at(-1)?.command).toContain(`skep.data=discard ${destination}`);
     await shop.sim.acts.labelByHand(shop.sim.cluster, destination, { 'skep.data': 'discard' });
     shop.ask('retry', { subject: 'rollout' });
+    await shop.until(() => !shop.machines().includes(destination));
+    expect([shop.pin(), shop.moved()]).toEqual([shop.source, []]);
+  });
+
+  it('removes the new node although a restart has interrupted the cleanup there', async () => {
+    const shop = await aRollout();
+    const { acts, cluster, worlds } = shop.sim;
+    shop.start();
+    await shop.until(() => shop.move()?.rounds === 1);
+    const destination = shop.destination();
+    shop.ask('move', { service: 'shop_db', to: shop.source });
+    const isTidying = ({ helper }: WorldMachine) => helper?.act.kind === 'aside' && helper.result === null;
+    await shop.until(() => worlds.read(cluster)?.machines.some(isTidying));
+    await acts.stopAll(cluster);
+    await shop.untilPhase('over');
+    expect(shop.move()?.trouble).toBeUndefined();
     await shop.until(() => !shop.machines().includes(destination));
     expect([shop.pin(), shop.moved()]).toEqual([shop.source, []]);
   });
