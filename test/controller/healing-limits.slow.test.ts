@@ -88,6 +88,17 @@ describe('a machine that never joins', () => {
     expect(holdsOf(sim)).toEqual(['StartupFailed']);
   });
 
+  it('is held at once with startupRetries: 0, and the hold names that setting', async () => {
+    const sim = await aCluster({ workers: { web: 1 } });
+    const health = { maxUnhealthy: 2, startupTimeout: '1m', startupRetries: 0 };
+    sim.declare({ ...slow, workers: { web: { count: 2, health } } });
+    await reconcileFor(sim, 3 * MINUTE);
+    expect(removals(sim)).toEqual([]);
+    expect(sim.status().status.holds).toMatchObject([
+      { reason: 'StartupFailed', why: expect.stringContaining('health.startupRetries is 0') },
+    ]);
+  });
+
   it('has its attempt count reset by a spec change', async () => {
     const sim = await aCluster({ workers: { web: 1 } });
     sim.declare({ ...slow, workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });

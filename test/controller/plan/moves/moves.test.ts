@@ -3,6 +3,7 @@ import { type Failpoint, noFailpoint } from '../../../../src/base/failpoint.ts';
 import { fail, ok } from '../../../../src/base/result.ts';
 import { withoutEmptiedVolumes } from '../../../../src/controller/plan/moves/emptied.ts';
 import { planMove } from '../../../../src/controller/plan/moves/move.ts';
+import { operationForPhase } from '../../../../src/controller/plan/moves/phase-work.ts';
 import type { Move } from '../../../../src/model/data/move.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import { aMachine, anInfrastructure, aService, aSwarm } from '../../../support/planner/builders.ts';
@@ -377,6 +378,14 @@ describe('a service that is manually rescheduled to the destination node', () =>
     expect(planMove({ ...move, phase: 'aside', isWhole: true }, anywhere).placement).toEqual({ home: 'w2' });
     expect(planMove({ ...move, phase: 'start', isWhole: true }, anywhere).placement).toEqual({ home: 'w1' });
   });
+});
+
+it('a move keeps the snapshots of its rounds if its service is removed before the final copy', () => {
+  const common = { service: 'db', from: 'w1', to: 'w2', sources: ['pg'], replicas: 1, asked: 0, limitMs: 60_000 };
+  const copied = { id: 'round', bytes: 1 };
+  const move: Move = { ...common, phase: 'bring', since: 0, roundAt: 0, rounds: 1, failures: 0, copied };
+  const { next } = planMove(move, { now: 1, service: null, others: {}, tasks: [], result: null, obstacle: null });
+  expect(operationForPhase(next)).toMatchObject({ hostname: 'w2', act: { kind: 'aside', keepsRounds: true } });
 });
 
 describe('a move whose volume fails the admission check', () => {
