@@ -4,7 +4,13 @@ import { tryEngineCall } from '../../docker/problems.ts';
 import { readServiceCall, updateServiceCall } from '../../docker/service-calls.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { withPin } from '../../model/policy/pin.ts';
-import { type Placement, type PlacementRules, withPinnedNode } from '../../model/policy/pinned-node.ts';
+import {
+  NOWHERE,
+  type Placement,
+  type PlacementRules,
+  pinnedNodeFromConstraints,
+  withPinnedNode,
+} from '../../model/policy/pinned-node.ts';
 import { withoutStopFirst, withStopFirst } from '../../model/policy/stop-first.ts';
 import { withSurge } from '../../model/policy/surge.ts';
 import type { Problem } from '../../model/problem.ts';
@@ -41,8 +47,16 @@ export function createServiceUpdates({
   return {
     constrain: ({ cluster }, via, service, { node, on }, signal) =>
       update('constrain-service', { cluster, via, service }, (spec) => withSurgeConstraint(spec, node, on), signal),
-    place: ({ cluster }, via, service, placement, signal) =>
-      update('place-service', { cluster, via, service }, (spec) => withPlacementApplied(spec, placement), signal),
+    async place({ cluster }, via, service, placement, signal) {
+      let isRelocated = false;
+      const change = (spec: ApiServiceSpec): ApiServiceSpec => {
+        isRelocated = relocates(spec, placement);
+        return withPlacementApplied(spec, placement);
+      };
+      const placed = await update('place-service', { cluster, via, service }, change, signal);
+      if (placed.ok && isRelocated) await replacePreviousSpec(engineOf(cluster, via), service.id, signal);
+      return placed;
+    },
     rebalance: ({ cluster }, via, service, signal) =>
       update('rebalance-service', { cluster, via, service }, withForceUpdate, signal),
     runJob: ({ cluster }, via, service, run, signal) =>
@@ -75,6 +89,24 @@ export async function updateService(
   const call = { ...updateServiceCall(id, version, change(seen.value.Spec)), limitMs };
   const updated = await tryEngineCall(what, signal, () => send<unknown>(failpoint, kind, engine, call, signal));
   return updated.ok ? { ok: true, value: undefined } : updated; // the response contains only warnings for interactive use
+}
+
+/** Whether the placement ends a move or a restore on another node than the one that the spec names. */
+function relocates(spec: ApiServiceSpec, { home, replicas }: Placement): boolean {
+  const pin = pinnedNodeFromConstraints({ constraints: spec.TaskTemplate?.Placement?.Constraints ?? [] });
+  return replicas !== undefined && pin !== null && typeof home === 'string' && home !== pin && home !== NOWHERE;
+}
+
+/**
+ * Saves the spec unchanged, which restarts no task. `docker service rollback` would otherwise return the service to a node
+ * that no longer has its data. A failure is not reported: the placement has succeeded, and drift correction uses the record.
+ */
+async function replacePreviousSpec(engine: Engine, id: string, signal: AbortSignal): Promise<void> {
+  const limitMs = UPDATE_TIMEOUT_MS;
+  await tryEngineCall(`service ${id}`, signal, async () => {
+    const { Version, Spec } = await engine.call<ApiService>({ ...readServiceCall(id), limitMs }, signal);
+    await engine.call({ ...updateServiceCall(id, Version.Index, Spec), limitMs }, signal);
+  });
 }
 
 export function withRestartUpdate(spec: ApiServiceSpec, { pin, stopFirst, force }: RestartUpdate): ApiServiceSpec {

@@ -3,6 +3,7 @@ import { systemClock } from '../../../src/base/clock.ts';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { MachineId, NodeId } from '../../../src/model/ids.ts';
+import { NOWHERE, type Placement } from '../../../src/model/policy/pinned-node.ts';
 import { createServiceUpdates } from '../../../src/providers/swarm/service-updates.ts';
 import { signal } from '../../conformance/subject.ts';
 import { aRef } from '../../support/planner/builders.ts';
@@ -51,6 +52,44 @@ const CONSTRAINED = {
     Placement: { ...SPEC.TaskTemplate.Placement, Constraints: ['node.role==worker', 'node.id!=n1'] },
   },
 };
+
+describe('place', () => {
+  /** A stopped service that keeps its previous spec as Docker does. The update with this number fails. */
+  async function place(pin: string | null, placement: Placement, failingUpdate = 0) {
+    const Constraints = pin === null ? [] : [`node.hostname==${pin}`];
+    const stopped = { ...SPEC, TaskTemplate: { Placement: { Constraints } }, Mode: { Replicated: { Replicas: 0 } } };
+    const { engine, changes } = aHostEngine({
+      'GET /services/s1': () => ({ Version: { Index: 41 + changes.length }, Spec: changes.at(-1)?.body ?? stopped }),
+      'POST /services/s1/update': () => {
+        if (changes.length === failingUpdate) throw new EngineError(500, 'update out of sequence');
+        return {};
+      },
+    });
+    const updates = createServiceUpdates({ engineOf: () => engine, failpoint: noFailpoint });
+    return { result: await updates.place(aRef(), M1, { id: 's1', version: 41 }, placement, signal), changes };
+  }
+  const started = { home: 'w2', replicas: 1 };
+
+  it.each(['w1', NOWHERE])('leaves no previous spec with the pin %s for a rollback', async (pin) => {
+    const { changes } = await place(pin, started);
+    expect(changes).toMatchObject([{ query: { version: 41 } }, { query: { version: 42 } }]);
+    expect(changes[1]?.body).toEqual(changes[0]?.body);
+  });
+
+  it.each([
+    ['w2', started],
+    [null, started],
+    ['w1', { home: NOWHERE, replicas: 0 }],
+  ])('updates a service with the pin %s once for %o', async (pin, placement) =>
+    expect((await place(pin, placement)).changes).toHaveLength(1),
+  );
+
+  it('reports the result of the placement alone', async () => {
+    const [first, second] = [await place('w1', started, 1), await place('w1', started, 2)];
+    expect([first.result.ok, first.changes.length]).toEqual([false, 1]);
+    expect([second.result.ok, second.changes.length]).toEqual([true, 2]);
+  });
+});
 
 describe('constrain', () => {
   it('adds its constraint and its label at the observed version, and changes nothing else', async () => {

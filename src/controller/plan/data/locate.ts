@@ -79,12 +79,24 @@ export function locate(user: DataUser, change: DataChange): readonly Location[] 
   return user.sources.flatMap((source): readonly Location[] => {
     if (isRemote(source, [user], situation)) return [];
     const copies = copiesOfSources(change.copies, [source]);
-    const recordedNodes = nodesOfCopies(copies.filter((copy) => isCurrent(copy) && copy.users.includes(user.name)));
-    const byTasks = locateByTasks(user, source, recordedNodes, change);
+    const own = copies.filter((copy) => isCurrent(copy) && copy.users.includes(user.name));
+    const recordedNodes = nodesOfCopies(own);
+    const byTasks = service && hasOutdatedPin(service, own) ? null : locateByTasks(user, source, recordedNodes, change);
     if (byTasks) return [byTasks];
     const nodes = recordedNodes.length > 0 ? recordedNodes : nodesWithOthersData(user, source, change);
     return nodes.length > 0 ? [{ source, nodes: [...new Set(nodes)], isUsed: false }] : [];
   });
+}
+
+/**
+ * Whether a stopped service is pinned to a node that its data has left. `docker service rollback` can restore such a spec
+ * from before the switch of a move or a restore.
+ * @param own the service's current copies of one source
+ */
+function hasOutdatedPin(service: ServiceView, own: readonly VolumeCopy[]): boolean {
+  const nodes = nodesOfCopies(own.filter(({ isGivenUp }) => !isGivenUp));
+  const pin = lacksPinConstraint(service) ? null : pinnedNodeFromLabels(service.labels);
+  return service.replicas === 0 && pin !== null && nodes.length > 0 && !nodes.includes(pin);
 }
 
 /**

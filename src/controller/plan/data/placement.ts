@@ -13,6 +13,7 @@ import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member } from '../../../model/swarm/swarm-view.ts';
 import { keepsWaiting } from '../backups/awaiting.ts';
+import { isStoppedBySkep } from '../backups/missing-data.ts';
 import { acceptsTasks } from '../drains/placement.ts';
 import { type DataChange, type DataFinding, isScratch, liveServiceOf } from './change.ts';
 import { chooseNode, type DataGroup, groupOf, isPermanentlyPinned } from './groups.ts';
@@ -61,8 +62,10 @@ export function placementOf(
   keepsTasks: boolean,
 ): DataPlacement {
   const service = liveServiceOf(user, change);
-  if (service && declared.data && pinnedNodeFromLabels(service.labels) === NOWHERE)
-    return { ...ANYWHERE, home: NOWHERE };
+  // Outside its move, only `docker service rollback` gives a service this pin.
+  const isMoving =
+    service && pinnedNodeFromLabels(service.labels) === NOWHERE && isStoppedBySkep(service, change.situation);
+  if (isMoving && declared.data) return { ...ANYWHERE, home: NOWHERE };
   if (user.isGlobal && !user.isDiscarded)
     return { ...ANYWHERE, findings: [...stranded(user, locate(user, change), change), ...spread(user, change)] };
   const group = groupOf(user, change);
