@@ -1,7 +1,7 @@
 import { SKEP } from '../../model/commands.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { isStoppedByMove, type Move, servicesInMove } from '../../model/data/move.ts';
-import { refusesDataWork } from '../../model/data/move-source.ts';
+import { moveSourceOf, refusesDataWork } from '../../model/data/move-source.ts';
 import { copiesOfSources } from '../../model/data/volumes.ts';
 import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -68,6 +68,8 @@ function mayNeedToReturn(move: Move, record: ClusterRecord, { swarm, data }: Obs
   if (phase !== 'over' || why !== undefined || !isPinned || !isReady(from) || !isReady(to)) return false;
   if (refusesDataWork(to, record, data)) return false;
   const copies = copiesOfSources(recordedCopies(record, services), sources);
+  // The move would then take other data back than it has delivered.
+  if (copies.some((copy) => copy.disk?.node === from && moveSourceOf(copy, record, services)?.isDiverged)) return false;
   return awayMs === undefined || copies.some(({ disk, unverified }) => disk?.node === from && unverified);
 }
 

@@ -131,8 +131,9 @@ export function failedAsideHold(
     why: `${volumes.join(', ')} has moved to ${to}, but skep could not set the old files aside on ${from}: ${move.trouble}`,
   } as const;
   if (reachableNode(to, situation) === null) {
-    const advice = `${to} is unreachable or lost. To choose between the files on ${from} and the other copies, follow the steps for ${move.service} in `;
-    return { ...hold, ...clearedBy(commandStep(advice, SKEP.status(cluster))) };
+    const advice = `if ${to} is lost, choose between the files on ${from} and the other copies. The steps are in `;
+    const access = `skep cannot reach the engine of ${to}. If that node still exists, restore access to it`;
+    return { ...hold, ...clearedBy(access, commandStep(advice, SKEP.status(cluster))) };
   }
   const prerequisite = returnPrerequisite(situation.record);
   if (!isSinceRetry(attempt, situation) && !prerequisite) return null;

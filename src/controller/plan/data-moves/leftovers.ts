@@ -105,8 +105,13 @@ function outdatedCopyOf(copy: VolumeCopy, removal: Advice, situation: LiveSituat
       obstacle: `the service of ${name} now has its data on another node, and the copy that it left here may have writes that the current data lacks`,
       steps: [
         service &&
-          files?.isDiverged === false &&
-          returnStep(`if ${service.name} has not worked since its move,`, cluster, service.name, files),
+          files &&
+          returnStep(
+            files.isDiverged ? 'to give up the later writes,' : `if ${service.name} has not worked since its move,`,
+            cluster,
+            service.name,
+            files,
+          ),
         removal,
       ],
     };

@@ -133,6 +133,16 @@ describe('the hold of a node with a volume that no service seems to use there', 
   it('offers the return to files that were not set aside, before their removal', () =>
     expect(commandsOn(W1, afterFailedAside(aRollout(W2)))?.slice(0, 2)).toEqual([back, removal]));
 
+  it('offers that return first although the service has since run on other data', () => {
+    const world = afterFailedAside(aRollout(W2));
+    const failedAside = { ...(world.record.backups?.move ?? expect.fail('there is no move')), dataOn: '' };
+    const diverged = withCopies(world, { mark: 'superseded', failedAside });
+    expect(holdOn(W1, diverged)?.nextSteps?.[0]).toMatchObject({
+      command: back,
+      text: expect.stringContaining('either choice loses writes'),
+    });
+  });
+
   it('offers a later backup before those files if the destination is down', () => {
     const world = withMember(afterFailedAside(aRollout(W2)), W2, { state: 'down' });
     const commands = commandsOn(W1, world);

@@ -151,7 +151,8 @@ describe('the source of skep move', () => {
     await shop.wait(MINUTE);
     expect(shop.world().copies?.map(({ id }) => id)).toContain(snapshot);
     expect(firstCommandFor('shop_db', shop)).toBe(ON_SERVER.saveSnapshot(snapshot));
-    const [step] = shop.status().holds.find(({ what }) => what === `replace ${first}`)?.nextSteps ?? [];
+    const [access, step] = shop.status().holds.find(({ what }) => what === `replace ${first}`)?.nextSteps ?? [];
+    expect(access?.text).toContain('restore access to it');
     await shop.run(step?.command ?? '');
     expect(shop.text()).toContain(SKEP.returnToSource('demo', 'shop_db', first));
     await shop.type(SKEP.returnToSource('demo', 'shop_db', first));

@@ -45,6 +45,17 @@ async function afterSwitch(services: object, machine = 'second') {
   };
 }
 
+it('a service that fails after its move gets no advice to move back once other data has replaced the delivered data', async () => {
+  const shop = await afterSwitch(DATABASE, 'data-never-starts');
+  await shop.wait(MINUTE);
+  expect(shop.status().move?.moveBack).toBe(SKEP.move('demo', 'shop_db', shop.from));
+  await shop.sim.acts.removeVolume(shop.sim.cluster, shop.to as MachineId, 'shop_rows');
+  await shop.wait(3 * MINUTE);
+  expect(shop.status().move).not.toHaveProperty('moveBack');
+  await runAdvice(shop.status().holds[0]?.release ?? '', shop.back('shop_db'), shop.type);
+  expect(shop.running()).toContain('shop_db');
+});
+
 describe('a return of a service that shares a volume with a database', () => {
   it('starts the database too, although only that service was restored before', async () => {
     const shop = await afterSwitch({ db, web });
