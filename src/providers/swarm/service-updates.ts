@@ -5,7 +5,6 @@ import { readServiceCall, updateServiceCall } from '../../docker/service-calls.t
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { withPin } from '../../model/policy/pin.ts';
 import {
-  NOWHERE,
   type Placement,
   type PlacementRules,
   pinnedNodeFromConstraints,
@@ -48,14 +47,13 @@ export function createServiceUpdates({
     constrain: ({ cluster }, via, service, { node, on }, signal) =>
       update('constrain-service', { cluster, via, service }, (spec) => withSurgeConstraint(spec, node, on), signal),
     async place({ cluster }, via, service, placement, signal) {
-      let isRelocated = false;
+      let isDeferred = false;
       const change = (spec: ApiServiceSpec): ApiServiceSpec => {
-        isRelocated = relocates(spec, placement);
-        return withPlacementApplied(spec, placement);
+        isDeferred = startsElsewhere(spec, placement);
+        return withPlacementApplied(spec, isDeferred ? { ...placement, replicas: 0 } : placement);
       };
       const placed = await update('place-service', { cluster, via, service }, change, signal);
-      if (placed.ok && isRelocated) await replacePreviousSpec(engineOf(cluster, via), service.id, signal);
-      return placed;
+      return placed.ok && isDeferred ? startPlaced(engineOf(cluster, via), service.id, placement, signal) : placed;
     },
     rebalance: ({ cluster }, via, service, signal) =>
       update('rebalance-service', { cluster, via, service }, withForceUpdate, signal),
@@ -91,22 +89,36 @@ export async function updateService(
   return updated.ok ? { ok: true, value: undefined } : updated; // the response contains only warnings for interactive use
 }
 
-/** Whether the placement ends a move or a restore on another node than the one that the spec names. */
-function relocates(spec: ApiServiceSpec, { home, replicas }: Placement): boolean {
-  const pin = pinnedNodeFromConstraints({ constraints: spec.TaskTemplate?.Placement?.Constraints ?? [] });
-  return replicas !== undefined && pin !== null && typeof home === 'string' && home !== pin && home !== NOWHERE;
-}
+const pinOf = ({ TaskTemplate }: ApiServiceSpec): string | null =>
+  pinnedNodeFromConstraints({ constraints: TaskTemplate?.Placement?.Constraints ?? [] });
 
 /**
- * Saves the spec unchanged, which restarts no task. `docker service rollback` would otherwise return the service to a node
- * that no longer has its data. A failure is not reported: the placement has succeeded, and drift correction uses the record.
+ * Whether the placement starts a stopped service on another node than its spec names. The pin then gets its own update, so
+ * that `docker service rollback` cannot restore the old one. The replicas come last: Docker stops scheduling a pending task
+ * once its service is updated again.
  */
-async function replacePreviousSpec(engine: Engine, id: string, signal: AbortSignal): Promise<void> {
-  const limitMs = UPDATE_TIMEOUT_MS;
-  await tryEngineCall(`service ${id}`, signal, async () => {
-    const { Version, Spec } = await engine.call<ApiService>({ ...readServiceCall(id), limitMs }, signal);
-    await engine.call({ ...updateServiceCall(id, Version.Index, Spec), limitMs }, signal);
-  });
+const startsElsewhere = (spec: ApiServiceSpec, { home, replicas = 0 }: Placement): boolean =>
+  spec.Mode.Replicated?.Replicas === 0 &&
+  replicas > 0 &&
+  typeof home === 'string' &&
+  ![null, home].includes(pinOf(spec));
+
+/** Gives a service that has just been pinned its replicas. After a failure, the next plan of its move or restore does that. */
+async function startPlaced(
+  engine: Engine,
+  id: string,
+  placement: Placement,
+  signal: AbortSignal,
+): Promise<Result<void, Problem>> {
+  const [what, limitMs] = [`service ${id}`, UPDATE_TIMEOUT_MS];
+  const seen = await tryEngineCall(what, signal, () =>
+    engine.call<ApiService>({ ...readServiceCall(id), limitMs }, signal),
+  );
+  if (!seen.ok) return seen;
+  const { Version, Spec } = seen.value;
+  if (pinOf(Spec) !== placement.home) return fail({ kind: 'conflict', what });
+  const call = { ...updateServiceCall(id, Version.Index, withPlacementApplied(Spec, placement)), limitMs };
+  return tryEngineCall(what, signal, async () => void (await engine.call(call, signal)));
 }
 
 export function withRestartUpdate(spec: ApiServiceSpec, { pin, stopFirst, force }: RestartUpdate): ApiServiceSpec {

@@ -3,7 +3,7 @@ import { systemClock } from '../../../src/base/clock.ts';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { MachineId, NodeId } from '../../../src/model/ids.ts';
-import { NOWHERE, type Placement } from '../../../src/model/policy/pinned-node.ts';
+import { AWAITING_RESTORE, NOWHERE, type Placement } from '../../../src/model/policy/pinned-node.ts';
 import { createServiceUpdates } from '../../../src/providers/swarm/service-updates.ts';
 import { signal } from '../../conformance/subject.ts';
 import { aRef } from '../../support/planner/builders.ts';
@@ -54,10 +54,16 @@ const CONSTRAINED = {
 };
 
 describe('place', () => {
-  /** A stopped service that keeps its previous spec as Docker does. The update with this number fails. */
+  /** Places a stopped service. The update with this number fails. */
   async function place(pin: string | null, placement: Placement, failingUpdate = 0) {
     const Constraints = pin === null ? [] : [`node.hostname==${pin}`];
-    const stopped = { ...SPEC, TaskTemplate: { Placement: { Constraints } }, Mode: { Replicated: { Replicas: 0 } } };
+    const Labels = pin === null ? {} : { 'skep.home': pin };
+    const stopped = {
+      ...SPEC,
+      Labels,
+      TaskTemplate: { Placement: { Constraints } },
+      Mode: { Replicated: { Replicas: 0 } },
+    };
     const { engine, changes } = aHostEngine({
       'GET /services/s1': () => ({ Version: { Index: 41 + changes.length }, Spec: changes.at(-1)?.body ?? stopped }),
       'POST /services/s1/update': () => {
@@ -70,10 +76,13 @@ describe('place', () => {
   }
   const started = { home: 'w2', replicas: 1 };
 
-  it.each(['w1', NOWHERE])('leaves no previous spec with the pin %s for a rollback', async (pin) => {
+  it.each(['w1', NOWHERE, AWAITING_RESTORE])('replaces the pin %s before it sets the replicas', async (pin) => {
     const { changes } = await place(pin, started);
-    expect(changes).toMatchObject([{ query: { version: 41 } }, { query: { version: 42 } }]);
-    expect(changes[1]?.body).toEqual(changes[0]?.body);
+    const TaskTemplate = { Placement: { Constraints: ['node.hostname==w2'] } };
+    expect(changes).toMatchObject([
+      { query: { version: 41 }, body: { TaskTemplate, Mode: { Replicated: { Replicas: 0 } } } },
+      { query: { version: 42 }, body: { TaskTemplate, Mode: { Replicated: { Replicas: 1 } } } },
+    ]);
   });
 
   it.each([
@@ -84,10 +93,9 @@ describe('place', () => {
     expect((await place(pin, placement)).changes).toHaveLength(1),
   );
 
-  it('reports the result of the placement alone', async () => {
-    const [first, second] = [await place('w1', started, 1), await place('w1', started, 2)];
-    expect([first.result.ok, first.changes.length]).toEqual([false, 1]);
-    expect([second.result.ok, second.changes.length]).toEqual([true, 2]);
+  it.each([1, 2])('fails if update %i does', async (failing) => {
+    const { result, changes } = await place('w1', started, failing);
+    expect([result.ok, changes.length]).toEqual([false, failing]);
   });
 });
 

@@ -11,7 +11,7 @@ import { isExcludedFrom, surgeOf } from '../../../model/policy/surge.ts';
 import type { DesiredService } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import type { Member } from '../../../model/swarm/swarm-view.ts';
+import type { Member, ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { keepsWaiting } from '../backups/awaiting.ts';
 import { isStoppedBySkep } from '../backups/missing-data.ts';
 import { acceptsTasks } from '../drains/placement.ts';
@@ -62,10 +62,7 @@ export function placementOf(
   keepsTasks: boolean,
 ): DataPlacement {
   const service = liveServiceOf(user, change);
-  // Outside its move, only `docker service rollback` gives a service this pin.
-  const isMoving =
-    service && pinnedNodeFromLabels(service.labels) === NOWHERE && isStoppedBySkep(service, change.situation);
-  if (isMoving && declared.data) return { ...ANYWHERE, home: NOWHERE };
+  if (service && declared.data && awaitsMove(service, change)) return { ...ANYWHERE, home: NOWHERE };
   if (user.isGlobal && !user.isDiscarded)
     return { ...ANYWHERE, findings: [...stranded(user, locate(user, change), change), ...spread(user, change)] };
   const group = groupOf(user, change);
@@ -88,6 +85,11 @@ export function placementOf(
   ];
   return { ...placement, findings };
 }
+
+/** Whether a move has pinned the service to no node. After that move, the pin is from a rollback, and the record decides. */
+const awaitsMove = (service: ServiceView, { situation, copies }: DataChange): boolean =>
+  pinnedNodeFromLabels(service.labels) === NOWHERE &&
+  (isStoppedBySkep(service, situation) || copiesUsedBy(service, copies).length === 0);
 
 const hasSharers = ({ members }: DataGroup): boolean => members.length > 1;
 

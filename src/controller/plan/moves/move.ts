@@ -1,14 +1,14 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
-import { DOWNTIME_PHASES, type Move } from '../../../model/data/move.ts';
+import { DOWNTIME_PHASES, isStoppedByMove, type Move } from '../../../model/data/move.ts';
 import type { Placement } from '../../../model/policy/pinned-node.ts';
 import { type MovingService, placementsToFollow, placementsToStop } from './others.ts';
 
 /**
  * Moves a service and its data to another node: copy while the service runs, stop it, copy the changes, start it there. Pure.
  *
- * The live service spec is the only authority on where the data is: the pinned node and the replica count change in one
- * update, at the observed version. That version also proves that nobody has started the service since it stopped: starting
+ * The live service spec is the only authority on where the data is: the pinned node changes at the observed version, and
+ * the replica count follows. That version also proves that nobody has started the service since it stopped: starting
  * it changes the version, and then the final copy is repeated. Services that share its volumes follow it: see `others.ts`.
  */
 
@@ -86,7 +86,10 @@ export function planMove(previous: Move, observation: MoveObservation): MovePlan
   if (DOWNTIME_PHASES.includes(next.phase))
     return { ...plan, others: next.phase === previous.phase ? placementsToStop(next, observation) : {} };
   // The others can be placed only after the service itself.
-  const others = placement === null && next.phase !== 'return' ? placementsToFollow(next, observation) : {};
+  const others =
+    placement === null && next.phase !== 'return'
+      ? placementsToFollow(next, observation, isStoppedByMove(previous))
+      : {};
   const isWaiting = next.phase !== previous.phase && Object.keys(others).length > 0;
   return { next: isWaiting ? previous : next, placement, others };
 }

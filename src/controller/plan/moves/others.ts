@@ -30,14 +30,18 @@ export const placementsToStop = ({ from }: Move, { others }: Pick<MovingGroup, '
 /**
  * The updates that pin the unpinned and stopped services to the node that has the data. Stopped ones get their replicas
  * back.
+ * @param isStarting the downtime is ending, so a service that has its pin but no replicas has missed its second update
  */
 export const placementsToFollow = (
   { from, to, isWhole, why, others: recordedReplicas = {} }: Move,
   { service, others }: MovingGroup,
+  isStarting: boolean,
 ): Placements => {
   const dataNode = isWhole && (service ? service.home === to : why === undefined) ? to : from;
   return collectPlacements(others, (follower, name) => {
     if (follower.home === null) return { home: dataNode };
+    const replicas = recordedReplicas[name] ?? 0;
+    if (isStarting && follower.home === dataNode && follower.replicas === 0 && replicas > 0) return { replicas };
     return follower.home === NOWHERE ? { home: dataNode, replicas: recordedReplicas[name] ?? 1 } : null;
   });
 };

@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
-import { ok } from '../../../../src/base/result.ts';
+import { fail, ok } from '../../../../src/base/result.ts';
+import { SKEP } from '../../../../src/model/commands.ts';
 import { anOperatedShop } from './operated-shop.ts';
 import { DATABASE, SHOP } from './shop.ts';
 
-/** After a move by skep 0.12, or by a controller that died at the switch, Docker's previous spec is the stopped one. */
+/** Docker keeps a service's previous spec. After a move by skep 0.12, that has the old pin, so the pin now gets its own update. */
 
 const MINUTE = 60_000;
 
@@ -32,3 +33,33 @@ it.each([
   expect(shop.running()).toContain(name);
   await shop.untilReady();
 });
+
+it.each(['move', 'canceled move', 'restore'])(
+  'a %s starts its services if only their pins were updated',
+  async (kind) => {
+    const shop = await anOperatedShop({ web: SHOP.web, cron: SHOP.cron });
+    const { swarm } = shop.sim.provider;
+    const place = swarm.place ?? expect.fail('the provider places no services');
+    const interrupted = new Set<string>();
+    swarm.place = async (ref, via, service, placement, signal) => {
+      if (!placement.home || !placement.replicas) return place(ref, via, service, placement, signal);
+      interrupted.add(service.id);
+      await place(ref, via, service, { ...placement, replicas: 0 }, signal);
+      return fail({ kind: 'conflict', what: service.id });
+    };
+    if (kind === 'restore') {
+      const once = swarm.place;
+      swarm.place = (ref, via, service, ...rest) =>
+        (interrupted.has(service.id) ? place : once)(ref, via, service, ...rest);
+      await shop.type(SKEP.restore('demo', 'shop_web'));
+    } else {
+      shop.commit('second');
+      await shop.untilPhase('last-copy');
+      if (kind === 'canceled move') await shop.sim.clock.step(10 * MINUTE);
+      await shop.until(() => ['aside', 'tidy'].includes(shop.backups()?.move?.phase ?? ''));
+    }
+    expect(interrupted.size).toBe(kind === 'canceled move' ? 1 : 2);
+    const replicas = shop.world().swarms[0]?.services.map((service) => [service.name, service.replicas]);
+    expect(Object.fromEntries(replicas ?? [])).toEqual({ shop_web: 2, shop_cron: 1 });
+  },
+);
