@@ -29,6 +29,7 @@ export function viewStackFacts(world: World, swarm: WorldSwarm, service: WorldSe
       starting && { starting: { since: starting.notBefore, ports: neverReadyPortsOf(starting) ?? [] } }),
     ...(service.paused && !job && { stopped: 'paused' }),
     ...(service.stack?.rolledBack && { stopped: 'rolled back' }),
+    ...(service.stack?.isManualRollback && { stopped: 'rolled back', isManualRollback: true }),
     ...readExits(world, swarm, service, tasks),
     ...(run && { run }),
     ...(job && { job }),

@@ -85,6 +85,8 @@ interface WorldStackService {
   rolledBack?: string;
   /** The image of the version that was rolled back. */
   rolledBackImage?: string;
+  /** Set by a test that restores an earlier spec as `docker service rollback` does. */
+  isManualRollback?: true;
 }
 
 export interface WorldTask {

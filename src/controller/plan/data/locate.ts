@@ -89,14 +89,15 @@ export function locate(user: DataUser, change: DataChange): readonly Location[] 
 }
 
 /**
- * Whether a stopped service is pinned to a node that its data has left. `docker service rollback` can restore such a spec
- * from before the switch of a move or a restore.
+ * Whether `docker service rollback` has restored the stopped spec from before a move's switch, which is pinned to a node
+ * that the data has left.
  * @param own the service's current copies of one source
  */
 function hasOutdatedPin(service: ServiceView, own: readonly VolumeCopy[]): boolean {
   const nodes = nodesOfCopies(own.filter(({ isGivenUp }) => !isGivenUp));
   const pin = lacksPinConstraint(service) ? null : pinnedNodeFromLabels(service.labels);
-  return service.replicas === 0 && pin !== null && nodes.length > 0 && !nodes.includes(pin);
+  const isRolledBack = service.replicas === 0 && service.deployment?.isManualRollback === true;
+  return isRolledBack && pin !== null && nodes.length > 0 && !nodes.includes(pin);
 }
 
 /**

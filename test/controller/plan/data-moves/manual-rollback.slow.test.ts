@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { fail, ok } from '../../../../src/base/result.ts';
 import { SKEP } from '../../../../src/model/commands.ts';
+import { aDataCluster, HOME, labelled, postgres, shop as stackOf } from '../data/data-cluster.ts';
 import { anOperatedShop } from './operated-shop.ts';
 import { DATABASE, SHOP } from './shop.ts';
 
@@ -25,7 +26,13 @@ it.each([
   await shop.sim.worlds.change(shop.sim.cluster, null, AbortSignal.timeout(MINUTE), ({ world }) => {
     for (const swarm of world?.swarms ?? [])
       for (const one of swarm.services.filter((candidate) => candidate.name === name))
-        Object.assign(one, { constraints, labels, replicas, version: ++swarm.index });
+        Object.assign(one, {
+          constraints,
+          labels,
+          replicas,
+          stack: { ...one.stack, isManualRollback: true },
+          version: ++swarm.index,
+        });
     return ok(undefined);
   });
   await shop.wait(MINUTE);
@@ -63,3 +70,21 @@ it.each(['move', 'canceled move', 'restore'])(
     expect(Object.fromEntries(replicas ?? [])).toEqual({ shop_web: 2, shop_cron: 1 });
   },
 );
+
+it('a stopped database keeps the node of a confirmed change, which is no rollback', async () => {
+  const db = (replicas: number, constraint: string) =>
+    stackOf({ db: postgres('rows', labelled(HOME, { replicas, placement: { constraints: [constraint] } })) });
+  const c = await aDataCluster(db(1, 'node.role==worker'));
+  const { acts, cluster, worlds } = c.sim;
+  const workers = worlds.read(cluster)?.machines.flatMap(({ id, pool }) => (pool === 'web' ? id : [])) ?? [];
+  const from = workers.find((id) => id === c.nodeOf('shop_db')) ?? expect.fail('the database does not run');
+  const to = workers.find((id) => id !== from) ?? expect.fail('there is one worker');
+  await acts.labelByHand(cluster, to, { disk: 'ssd' });
+  await c.commit(db(0, 'node.role==worker'));
+  await c.commit(db(0, 'node.labels.disk==ssd'));
+  await c.confirm();
+  await acts.removeMachine(cluster, from);
+  await c.reconcile(120);
+  await c.commit(db(1, 'node.labels.disk==ssd'), 120);
+  expect(c.nodeOf('shop_db')).toBe(to);
+});
