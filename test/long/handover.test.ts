@@ -195,7 +195,11 @@ describe('the exchange of the only manager', () => {
   });
 
   it('has advice that ends if the only manager has lost its files', async () => {
-    await on('s2', `systemctl stop ${UNIT}; rm -r ${DATA}/files; systemctl start ${UNIT}`);
+    await on(
+      's2',
+      `systemctl stop ${UNIT}; rm -r ${DATA}/files; rm -f ${DATA}/status/_copy.json; systemctl start ${UNIT}`,
+    );
+    await eventually('skep has started on s2', 120_000, () => reportOn(site, 's2'));
     site.write('clusters/secrets.env', 'TOKEN=only-copy\n');
     writeShop('four');
     const pushed = await site.skep('push');
