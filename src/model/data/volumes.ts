@@ -158,9 +158,9 @@ export type DataRecord = Stored<typeof dataRecordSchema>;
  *                 |                          | elsewhere and cannot return                |
  *                 |                          | (`afterLeaving`).                          |
  * ----------------+--------------------------+--------------------------------------------+----------------------------
- * Emptied: `mark` | A move took the data,    | The move reports the node as emptied       | It is in use again.
- *                 | and left an empty        | (`withEmptied`).                           |
- *                 | volume.                  |                                            |
+ * Emptied: `mark` | A move took the data,    | The move reports the node as emptied       | It is in use again, or a
+ *                 | and left an empty        | (`withEmptied`).                           | writer starts on it, which
+ *                 | volume.                  |                                            | supersedes it (`withReuse`).
  * ----------------+--------------------------+--------------------------------------------+----------------------------
  * Unverified:     | Its node must stay, with | A move of a running service empties its    | The move is verified, the
  * `unverified`    | the files that a move    | source (`movesFrom`). It outlasts a        | services return to the
