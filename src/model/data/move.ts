@@ -14,7 +14,7 @@ export const moveSchema = z.object({
   replicas: z.int(),
   /** Other services that share the volumes and move too, with their replica counts. */
   others: z.exactOptional(z.record(z.string(), z.int())),
-  /** True if the destination had no volumes with these names, so whatever the move leaves there can be deleted. */
+  /** True if the destination had no volumes with these names, and no writer has run there, so whatever the move leaves there can be deleted. */
   isFresh: z.exactOptional(z.literal(true)),
   /** The volumes that the destination has listed with the label of a move. See `wasReceived` of a copy. */
   received: z.exactOptional(z.array(z.string()).readonly()),
@@ -58,7 +58,10 @@ export const moveSchema = z.object({
   isWhole: z.exactOptional(z.literal(true)),
   /** The node on which the move has just emptied the volumes. Omitted once `data` in the record says so. */
   emptied: z.exactOptional(z.string()),
-  /** After a failed phase `aside`: the host name that has the delivered data. Empty once other data has replaced that. */
+  /**
+   * After a failed phase `aside`: the host name that has the delivered data. Empty once other data has replaced that, or
+   * a writer has run on the source since the switch.
+   */
   dataOn: z.exactOptional(z.string()),
   /** The downtime, in ms. */
   awayMs: z.exactOptional(z.number()),

@@ -160,7 +160,7 @@ export type DataRecord = Stored<typeof dataRecordSchema>;
  * ----------------+--------------------------+--------------------------------------------+----------------------------
  * Emptied: `mark` | A move took the data,    | The move reports the node as emptied       | It is in use again, or a
  *                 | and left an empty        | (`withEmptied`).                           | writer starts on it, which
- *                 | volume.                  |                                            | supersedes it (`withReuse`).
+ *                 | volume.                  |                                            | supersedes it (`isReused`).
  * ----------------+--------------------------+--------------------------------------------+----------------------------
  * Unverified:     | Its node must stay, with | A move of a running service empties its    | The move is verified, the
  * `unverified`    | the files that a move    | source (`movesFrom`). It outlasts a        | services return to the

@@ -15,7 +15,7 @@ import { newDataNodeOf } from '../backups/missing-data.ts';
 import type { LiveSituation } from '../situation.ts';
 import { withFacts } from './copy-facts.ts';
 import { followDisks, followSharers, isGoneFrom } from './follow.ts';
-import { withReuse } from './reused-volumes.ts';
+import { withReusedVolumes } from './reused-volumes.ts';
 import { copiesWrittenBy } from './unplaced-writers.ts';
 import {
   discardsData,
@@ -64,9 +64,9 @@ export const currentCopies = oncePerSituation((situation): readonly VolumeCopy[]
 function copiesOf(source: string, services: readonly ServiceView[], situation: LiveSituation): readonly VolumeCopy[] {
   const placed = services.filter((service) => holdsData(userOf(service)));
   const writers = services.filter((service) => userOf(service).writes.includes(source) && !userOf(service).isDiscarded);
-  const recorded = copiesOfSources(situation.copies, [source])
-    .filter((copy) => !(hasVanished(copy, situation) && copy.isGivenUp))
-    .map((copy) => withReuse(copy, writers, situation));
+  const recorded = copiesOfSources(situation.copies, [source]).filter(
+    (copy) => !(hasVanished(copy, situation) && copy.isGivenUp),
+  );
   const owners = writers.filter((service) => !recorded.some((copy) => isSidecar(userOf(service), copy)));
   const holders = placed.length > 0 ? placed : owners;
   const isShared =
@@ -86,7 +86,7 @@ function copiesOf(source: string, services: readonly ServiceView[], situation: L
     const isCacheOnEachNode = isUnplaced && isInUse && followed.filter(isCurrent).length > 1;
     return updated && isWorthRecording(updated, isCacheOnEachNode) ? [updated] : [];
   });
-  return withoutReadersCopies(copies, writers, placed);
+  return withReusedVolumes(source, withoutReadersCopies(copies, writers, placed), situation);
 }
 
 /**

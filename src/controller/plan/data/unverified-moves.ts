@@ -11,6 +11,7 @@ import { asideMarkOf } from '../moves/phase-work.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
 import { isGoneFrom } from './follow.ts';
+import { writerOn } from './reused-volumes.ts';
 import { discardsData, nodeNamed } from './users.ts';
 
 /**
@@ -73,6 +74,8 @@ export function leadingVolumeOf(source: string, { swarm: { services } }: LiveSit
 function deliveredTo(move: Move, source: string, situation: LiveSituation): string {
   const { from, to, dataOn = to, since, stoppedAt = since } = move;
   if (wasRestoredAfter(stoppedAt, leadingVolumeOf(source, situation), situation)) return '';
+  // The files on the source then have writes that were not delivered.
+  if (writerOn(from, move, situation)) return '';
   return followMove({ at: since, since, tasks: '', to: dataOn }, source, from, situation)[0]?.to ?? '';
 }
 

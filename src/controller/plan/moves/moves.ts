@@ -12,6 +12,7 @@ import { cancelMove, planMove } from './move.ts';
 import { isDeploying, observeMove, withObservedDowntime } from './observe-move.ts';
 import { machineOf, operationForPhase, standbysFor, workForPhase } from './phase-work.ts';
 import { startMove, unconfirmedDisplacement } from './start-move.ts';
+import { applyDestinationWriter, withSourceWriter } from './stray-writers.ts';
 import { reasonToStopWaiting, withObservation, withoutPatience } from './unattended.ts';
 
 /** The plan for the move in progress. */
@@ -51,12 +52,13 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
   const { work } = record.backups ?? {};
   const move = record.backups?.move && withoutEmptied(record.backups.move);
   if (move && isMoveInProgress(move)) {
-    const observed = withReceived(withObservation(move, situation), situation);
+    const observed = withSourceWriter(withReceived(withObservation(move, situation), situation), situation);
     // Without its source, a cancellation would start nothing, and the record of the final snapshot would be dropped.
     const mayContinue = desired.spec.spec.backups || isFinishingWithoutSource(observed, situation);
+    const checked = applyDestinationWriter(observed, situation);
     const updatedMove = mayContinue
-      ? applyLimits(applyOrder(applyCancellation(observed, situation), order, now), situation)
-      : cancelMove(observed, now, 'spec.backups was removed from the cluster spec');
+      ? applyLimits(applyOrder(applyCancellation(checked, situation), order, now), situation)
+      : cancelMove(checked, now, 'spec.backups was removed from the cluster spec');
     return updatedMove === observed ? advanceMove(observed, situation, order) : recordPhase(updatedMove, situation);
   }
   // A move has containers on both nodes.

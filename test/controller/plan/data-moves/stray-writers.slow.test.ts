@@ -1,0 +1,169 @@
+import { expect, it } from 'vitest';
+import { ok } from '../../../../src/base/result.ts';
+import { ON_SERVER, SKEP } from '../../../../src/model/commands.ts';
+import type { MachineId } from '../../../../src/model/ids.ts';
+import { writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
+import { startServiceUpdate } from '../../../../src/providers/simulated/updates.ts';
+import type { WorldService } from '../../../../src/providers/simulated/workload.ts';
+import { app, labelled, postgres } from '../data/data-cluster.ts';
+import { anOperatedShop } from './operated-shop.ts';
+
+/** A service or a job writes to a volume that a move treats as disposable. */
+
+const MINUTE = 60_000;
+const web = (...constraints: string[]) =>
+  app('uploads', labelled({ 'skep.backup': 'files' }, { placement: { constraints } }));
+
+const cron = app('uploads', {
+  image: 'cron:1',
+  ...labelled(
+    { 'swarm.cronjob.enable': 'true', 'swarm.cronjob.schedule': '0 0 1 1 *' },
+    { replicas: 0, restart_policy: { condition: 'none' } },
+  ),
+});
+
+/** A manual `docker stack deploy` removes the pin, and replaces the task. */
+const unpinned = ({ labels: { 'skep.home': _, 'skep.deployed': __, ...labels }, forceUpdate }: WorldService) => ({
+  replicas: 1,
+  constraints: [],
+  labels,
+  forceUpdate: forceUpdate + 1,
+});
+const started = ({ forceUpdate }: WorldService) => ({ replicas: 1, forceUpdate: forceUpdate + 1 });
+
+async function aShopWith(services: object) {
+  const shop = await anOperatedShop(services);
+  return {
+    ...shop,
+    /** When the last write that was made on this node, and that some disk still has, was acknowledged. */
+    lastWriteOn(node: string) {
+      const world = shop.world();
+      const writes = world.machines.flatMap((machine) =>
+        (machine.things ?? []).flatMap((one) => Object.entries(writesIn(world, machine, one))),
+      );
+      return Math.max(0, ...writes.flatMap(([key, at]) => (key.includes(node) ? at : [])));
+    },
+    /** Runs `docker service update`. */
+    update: (name: string, change: (service: WorldService) => Partial<WorldService>, isRolling = false) =>
+      shop.sim.worlds.change(shop.sim.cluster, null, AbortSignal.timeout(MINUTE), ({ world }) => {
+        for (const swarm of world?.swarms ?? [])
+          for (const service of swarm.services.filter((one) => one.name === name)) {
+            Object.assign(service, change(service), { version: ++swarm.index });
+            if (isRolling) startServiceUpdate(swarm, service);
+          }
+        return ok(undefined);
+      }),
+  };
+}
+
+it.each([false, true])(
+  'the source stays after the service has run there again, with its pin changed by hand: %s',
+  async (isRepinned) => {
+    const shop = await aShopWith({ web: web() });
+    shop.commit('second');
+    await shop.untilPhase('over');
+    const { from = '', to = '' } = shop.backups()?.move ?? {};
+    await shop.wait(MINUTE);
+    await shop.update('shop_web', isRepinned ? () => ({ constraints: [`node.hostname==${from}`] }) : unpinned, true);
+    await shop.sim.clock.step(20_000);
+    await shop.wait(5 * MINUTE);
+    shop.commit('second', {}, {}, { web: web(`node.hostname==${to}`) });
+    await shop.wait(MINUTE);
+    await shop.type(SKEP.confirm('demo', shop.status().stacks?.[0]?.change ?? ''));
+    await shop.wait(10 * MINUTE);
+    expect([shop.running(), shop.machines()]).toEqual([['shop_web'], expect.arrayContaining([from])]);
+
+    const removal = shop.status().holds[0]?.nextSteps?.find(({ command }) => command?.endsWith('--remove'))?.command;
+    if (removal) await shop.type(removal);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.wait(3 * MINUTE);
+    const [hold] = await shop.untilHeld();
+    expect(hold?.release).toContain(ON_SERVER.removeVolume('shop_uploads'));
+    await shop.sim.acts.removeVolume(shop.sim.cluster, from as MachineId, 'shop_uploads');
+    await shop.until(() => !shop.machines().includes(from));
+  },
+);
+
+it.each([
+  ['stays if the job has run there unseen', true],
+  ['is removed if the job has followed the data', false],
+])('with a job of swarm-cronjob, the source %s', async (_, isHeld) => {
+  const shop = await aShopWith({ web: web(), cron });
+  async function runJob() {
+    await shop.update('shop_cron', started);
+    await shop.sim.clock.step(MINUTE);
+    await shop.wait(30_000);
+  }
+  await runJob();
+  shop.commit('second');
+  await shop.untilPhase('last-bring');
+  // The job cannot follow while its stack cannot be deployed.
+  if (isHeld) shop.commit('second', {}, {}, { web: web('node.labels.typo==1'), cron });
+  await shop.untilPhase('over');
+  const { from = '' } = shop.backups()?.move ?? {};
+  await shop.wait(20_000);
+  await runJob();
+  shop.commit('second');
+  await shop.wait(15 * MINUTE);
+  expect(shop.machines().includes(from)).toBe(isHeld);
+});
+
+it.each(['retry', 'resume'])(
+  'the source keeps the writes of a job that starts there just after the switch, also after skep %s',
+  async (command) => {
+    const shop = await aShopWith({ web: web(), cron });
+    shop.commit('second');
+    await shop.untilPhase('last-bring');
+    const { from = '', to = '', stoppedAt = 0 } = shop.backups()?.move ?? {};
+    while (!shop.world().swarms[0]?.services.some(({ constraints }) => constraints.join().includes(to))) {
+      await shop.sim.clock.step(250);
+      await shop.sim.pass();
+    }
+    if (command === 'resume') await shop.type('skep pause demo');
+    await shop.update('shop_cron', started);
+    await shop.wait(MINUTE);
+    const written = shop.lastWriteOn(from);
+    expect(written).toBeGreaterThan(stoppedAt + 5_000);
+    await shop.type(command === 'resume' ? SKEP.resume('demo') : SKEP.retry('demo', 'rollout'));
+    await shop.wait(8 * MINUTE);
+    // The hold for the files that were set aside does not cover the volume itself.
+    const removal = shop.status().holds[0]?.nextSteps?.find(({ command }) => command?.endsWith('--remove'))?.command;
+    expect(shop.lastWriteOn(from)).toBeGreaterThanOrEqual(written);
+    await shop.type(removal ?? expect.fail('the hold has no removal'));
+    await shop.wait(3 * MINUTE);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.wait(5 * MINUTE);
+    expect(shop.status().holds[0]?.release).toContain(ON_SERVER.removeVolume('shop_uploads'));
+  },
+);
+
+it.each([
+  ['start', 60],
+  ['start', 1],
+  ['bring', 1],
+] as const)(
+  'the destination keeps the writes of a database that starts there in the phase %s, for %i minutes',
+  async (phase, minutes) => {
+    const shop = await aShopWith({ db: postgres('rows'), api: { image: 'api:1', deploy: { replicas: 2 } } });
+    shop.commit('second');
+    await shop.untilPhase(phase);
+    const { from = '', to = '' } = shop.backups()?.move ?? {};
+    await shop.sim.clock.step(MINUTE);
+    await shop.update('shop_db', unpinned, true);
+    await shop.sim.clock.step(minutes * MINUTE);
+    await shop.wait(0);
+    const written = shop.lastWriteOn(to);
+    expect(written).toBeGreaterThan(0);
+    const holds = JSON.stringify(await shop.untilHeld());
+    expect(holds).toContain(`shop_db has run on ${to} before the switch`);
+    expect(holds).not.toContain('only the download');
+    expect(shop.lastWriteOn(to)).toBeGreaterThanOrEqual(written);
+    expect(shop.world().swarms[0]?.services.find(({ name }) => name === 'shop_db')?.constraints).toEqual([
+      `node.hostname==${from}`,
+    ]);
+
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.untilReady();
+    expect(shop.lastWriteOn(to)).toBeGreaterThanOrEqual(written);
+  },
+);
