@@ -96,6 +96,10 @@ describe('the copies of a move', () => {
     }
     await harness.restic('backup', '--host', 'db', '--tag', 'cluster=prod,moving,swarm=two', '/entry');
     const volume = 'skep-replaced-db_moved_1-0';
+    await harness.docker('run', '-d', '--name', 'job', '-v', 'db:/data', RESTIC_IMAGE, 'sleep', '600');
+    expect(await harness.work('db', { kind: 'aside', sources, mark: '_moved_1' })).toMatchObject({ isInUse: true });
+    expect(await harness.docker('volume', 'ls', '-q')).not.toContain(volume);
+    await harness.docker('rm', '-f', 'job');
     expect(await harness.work('db', { kind: 'aside', sources, mark: '_moved_1' })).toEqual({
       problem: null,
       replaced: [volume],

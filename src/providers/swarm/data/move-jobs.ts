@@ -6,7 +6,7 @@ import { type InspectedSource, inspectSources } from './inspect-sources.ts';
 import { asLines, type ContainerMount, type JobContext, JobError, type ScriptJob } from './job.ts';
 import { createVolume, replacedDirectory, VOLUME_KIND } from './journal.ts';
 import { runScript } from './script-container.ts';
-import { mountsFor, pathOf } from './sources.ts';
+import { expectUnused, mountsFor, pathOf } from './sources.ts';
 
 /** The jobs of moves, and of the restores of files that skep 0.6 started. */
 
@@ -97,15 +97,19 @@ async function retireJob(
   // The other node has a newer version of moved data, so that data does not block the removal of this node.
   const outdated = mark.startsWith('_moved_') && { [LABEL.data]: 'discard' };
   const pairs: (readonly string[])[] = [];
-  const sources: string[] = [];
-  for (const [index, { source, location, isMissing, admission }] of inspected.entries()) {
-    if (isMissing || !location || admission.kind !== 'own') continue;
+  const isRetired = ({ isMissing, location, admission }: InspectedSource): boolean =>
+    !isMissing && Boolean(location) && admission.kind === 'own';
+  const sources = inspected.filter(isRetired).map(({ source }) => source);
+  // A volume of replaced data would otherwise remain empty, and pass for the files of the move.
+  await expectUnused(engine, sources, null, signal);
+  for (const [index, entry] of inspected.entries()) {
+    const { source, location } = entry;
+    if (!location || !isRetired(entry)) continue;
     const replaced = replacedDirectory({ service, mark }, index, { path: location.path, isSibling: false });
     const restore = JSON.stringify({ service, mark, source });
     const Labels = { [LABEL.kind]: VOLUME_KIND.replaced, [LABEL.restore]: restore, ...outdated };
     await createVolume(engine, { Name: replaced.volume, Labels }, signal);
     pairs.push([location.path, replaced.path]);
-    sources.push(source);
   }
   const variables = { SKEP_PAIRS: asLines(pairs.map((pair) => pair.join('\t'))), SKEP_IS_OVER: isOver ? '1' : '' };
   const job = await renamingJob(context, 'retire-volumes.sh', { paths: pairs.flat() }, variables);
