@@ -142,7 +142,9 @@ export function failedAsideHold(
 }
 
 /** Whether the attempt was canceled, its destination has nothing but its download, and its source has the original. */
-export function hasLeftOnlyDownload({ from, to, volumes, why }: RolloutMove, situation: LiveSituation): boolean {
+export function hasLeftOnlyDownload({ from, to, volumes, why, at }: RolloutMove, situation: LiveSituation): boolean {
+  const last = situation.record.backups?.move;
+  if (last?.asked === at && !last.isFresh) return false;
   const destination = nodeNamed(to, situation);
   if (why === undefined || !destination?.member || !hasGuardedData(destination, situation)) return false;
   const { machine, member } = destination;

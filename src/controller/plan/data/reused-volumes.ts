@@ -22,8 +22,8 @@ export function writerOn(
   situation: LiveSituation,
 ): ServiceView | undefined {
   const member = nodeNamed(hostname, situation)?.member;
-  // The swarm lists the old tasks of a node that is down.
-  if (member?.state !== 'ready') return undefined;
+  // The swarm lists the old tasks of a node that is down. After an election, it does not know any node's state.
+  if (!member || member.state === 'down') return undefined;
   const tasks = tasksOn(member.id, situation.swarm).filter(
     (task) => task.desired !== 'shutdown' && task.desired !== 'remove' && occupiesNode(task),
   );

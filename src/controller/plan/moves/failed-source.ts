@@ -21,7 +21,7 @@ function memberNamed(hostname: string, { nodes }: LiveSituation): Node | undefin
 }
 
 /** Whether the service could not return to the source of its move now. */
-function isSourceUnusable({ from }: Move, situation: LiveSituation): boolean {
+export function isSourceUnusable({ from }: Move, situation: LiveSituation): boolean {
   const source = memberNamed(from, situation);
   return source?.member?.state !== 'ready' || source.machine.state === 'stopped' || isTerminating(source.machine);
 }

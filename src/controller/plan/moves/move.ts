@@ -33,6 +33,8 @@ export interface MoveObservation {
   readonly isWithoutSource?: boolean;
   /** After an election, the source may yet turn out to be ready. */
   readonly isSourceUnknown?: boolean;
+  /** The service runs on the destination, and could not return to the source now. */
+  readonly hasLeftFailedSource?: boolean;
   /** A deployment that was planned for the source is still running, and may yet start a service there. */
   readonly isDeploying?: boolean;
   /** The service was removed, and the record has the destination's copy as the only current one. */
@@ -112,6 +114,12 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
     // A cancellation came too late.
     const { why: _, ...switchedMove } = move;
     return planOf(enterPhase(switchedMove, 'aside', now));
+  }
+  // An operator has started the service. A pin to the failed source would stop it, on what may be its latest data.
+  if (service.home === null && observation.hasLeftFailedSource && move.finalVersion !== undefined) {
+    if (observation.isSourceUnknown) return planOf(move);
+    const why = `the service was started on ${move.to} before skep had confirmed the final download, and ${move.from} has failed`;
+    return move.isWhole ? planOf(move, { home: move.to }) : planOf(enterPhase(move, 'over', now, { why }));
   }
   // An unpinned service could start on another node during the copy, or return to its old data.
   if (service.home === null) return planOf(move, { home: move.phase === 'aside' ? move.to : move.from });

@@ -1,12 +1,13 @@
 import { declaredUserOf } from '../../../model/data/data-users.ts';
 import { lastingServicesOf } from '../../../model/data/lasting-services.ts';
 import { type Move, servicesInMove } from '../../../model/data/move.ts';
+import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import { copiesOfSources, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
-import { isFinishingWithoutSource, isSourceUnknown } from './failed-source.ts';
+import { isFinishingWithoutSource, isSourceUnknown, isSourceUnusable } from './failed-source.ts';
 import { jobsInMove, reasonNotAcceptingTasks, volatileReasonAmong } from './may-move.ts';
 import { type MoveObservation, type ServicesObservation, withDowntime } from './move.ts';
 import { checkMove } from './start-move.ts';
@@ -52,6 +53,7 @@ export function observeMove(move: Move, situation: LiveSituation, result: MoveOb
     result,
     isWithoutSource: isFinishingWithoutSource(move, situation),
     isSourceUnknown: isSourceUnknown(move, situation),
+    hasLeftFailedSource: isSourceUnusable(move, situation) && runsOn(move.to, move.service, swarm),
     isDeploying: isDeploying(move, situation),
     isDelivered: observed.service === null && isDelivered(move, situation),
     obstacle:
@@ -64,6 +66,9 @@ export function observeMove(move: Move, situation: LiveSituation, result: MoveOb
       (move.phase === 'bring' && result ? reasonNoLongerMovable(move, situation) : null),
   };
 }
+
+const runsOn = (hostname: string, name: string, swarm: SwarmView): boolean =>
+  swarm.services.some((service) => service.name === name && nodesRunning(service, swarm).includes(hostname));
 
 const isDelivered = ({ sources, to }: Move, { copies }: LiveSituation): boolean =>
   nodesOfCopies(copiesOfSources(copies, sources).filter(isCurrent)).join() === to;

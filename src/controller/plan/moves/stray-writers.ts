@@ -22,5 +22,7 @@ export function applyDestinationWriter(move: Move, situation: LiveSituation): Mo
   const { isFresh, ...rest } = move;
   const keeping = isFresh ? rest : move;
   const why = `${writer.name} has run on ${move.to} before the switch, and its writes there are not on ${move.from}`;
-  return hasNoWayBack(move, situation) ? keeping : cancelMove(keeping, situation.now, why);
+  // The first download sets those files aside anyway, and a move that ended now would leave the service unpinned.
+  const mayContinue = (move.phase === 'copy' && move.rounds === 0) || hasNoWayBack(move, situation);
+  return mayContinue ? keeping : cancelMove(keeping, situation.now, why);
 }

@@ -1,12 +1,15 @@
 import { expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
 import { ON_SERVER, SKEP } from '../../../../src/model/commands.ts';
+import type { Move } from '../../../../src/model/data/move.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
+import { installLeader } from '../../../../src/providers/simulated/raft.ts';
 import { startServiceUpdate } from '../../../../src/providers/simulated/updates.ts';
 import type { WorldService } from '../../../../src/providers/simulated/workload.ts';
 import { app, labelled, postgres } from '../data/data-cluster.ts';
 import { anOperatedShop } from './operated-shop.ts';
+import { FILES } from './shop.ts';
 
 /** A service or a job writes to a volume that a move treats as disposable. */
 
@@ -167,3 +170,64 @@ it.each([
     expect(shop.lastWriteOn(to)).toBeGreaterThanOrEqual(written);
   },
 );
+
+/** The controller stops in this phase, and a manual deployment starts the database on the destination. */
+async function afterManualStart(phase: Move['phase'], isSourceDestroyed = false) {
+  const shop = await aShopWith({ db: postgres('rows'), api: { image: 'api:1', deploy: { replicas: 2 } } });
+  shop.commit('second');
+  await shop.untilPhase(phase);
+  const { from = '', to = '' } = shop.backups()?.move ?? {};
+  if (isSourceDestroyed) await shop.sim.acts.removeMachine(shop.sim.cluster, from as MachineId);
+  await shop.sim.clock.step(MINUTE);
+  await shop.update('shop_db', unpinned, true);
+  await shop.sim.clock.step(10 * MINUTE);
+  await shop.update('none', () => ({}));
+  const written = shop.lastWriteOn(to);
+  expect(written).toBeGreaterThan(0);
+  const database = () => shop.world().swarms[0]?.services.find(({ name }) => name === 'shop_db');
+  return { ...shop, from, to, written, constraints: () => database()?.constraints };
+}
+
+it('those writes also stay if the controller returns during an election', async () => {
+  const shop = await afterManualStart('start');
+  await shop.sim.worlds.change(shop.sim.cluster, null, AbortSignal.timeout(MINUTE), ({ world }) => {
+    const manager = world?.swarms[0]?.members.find(({ role }) => role === 'manager');
+    if (world?.swarms[0] && manager) installLeader(world, world.swarms[0], manager.id);
+    return ok(undefined);
+  });
+  await shop.untilHeld();
+  expect(shop.lastWriteOn(shop.to)).toBeGreaterThanOrEqual(shop.written);
+});
+
+it('a database that starts on the empty destination during the first upload returns to its data, and then moves', async () => {
+  const shop = await afterManualStart('copy');
+  await shop.untilPhase('bring');
+  expect(shop.constraints()).toEqual([`node.hostname==${shop.from}`]);
+  await shop.untilReady();
+  expect(shop.lastWriteOn(shop.to)).toBeGreaterThanOrEqual(shop.written);
+  expect(shop.lastWriteOn(shop.from)).toBeGreaterThan(0);
+});
+
+it.each(['last-bring', 'start'] as const)(
+  'a database that was started in the phase %s keeps running if its source is destroyed',
+  async (phase) => {
+    const shop = await afterManualStart(phase, true);
+    await shop.wait(15 * MINUTE);
+    expect(shop.running()).toContain('shop_db');
+    expect(shop.constraints()).toEqual(phase === 'start' ? [`node.hostname==${shop.to}`] : []);
+    expect(shop.lastWriteOn(shop.to)).toBeGreaterThan(shop.written);
+  },
+);
+
+it('a destination whose cleanup has failed is not said to have only the download if a writer has run there', async () => {
+  const shop = await aShopWith({ web: app('uploads', labelled(FILES, { replicas: 2 })) });
+  shop.commit('second');
+  await shop.until(() => shop.backups()?.move?.rounds === 1);
+  const { to = '' } = shop.backups()?.move ?? {};
+  await shop.update('shop_web', (service) => ({ ...unpinned(service), replicas: 2 }), true);
+  await shop.sim.clock.step(MINUTE);
+  await shop.sim.acts.refuseDataWork(shop.sim.cluster, to as MachineId);
+  await shop.wait(15 * MINUTE);
+  expect(shop.lastWriteOn(to)).toBeGreaterThan(0);
+  expect(JSON.stringify(await shop.untilHeld())).not.toContain('only the download');
+});
