@@ -8,10 +8,10 @@ import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import { type LocalDataItem, MAX_LISTED_ITEMS } from '../../../model/swarm/local-data-item.ts';
 import { isJob } from '../drains/placement.ts';
 import { asideMarkOf } from '../moves/phase-work.ts';
+import { writerOn } from '../moves/stray-writers.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
 import { isGoneFrom } from './follow.ts';
-import { writerOn } from './reused-volumes.ts';
 import { discardsData, nodeNamed } from './users.ts';
 
 /**

@@ -15,7 +15,7 @@ import type { LiveSituation } from '../situation.ts';
  */
 
 /** A server that has rejoined can be listed twice. */
-function memberNamed(hostname: string, { nodes }: LiveSituation): Node | undefined {
+export function memberNamed(hostname: string, { nodes }: LiveSituation): Node | undefined {
   const named = nodes.filter(({ member }) => member?.hostname === hostname);
   return named.find(({ member }) => member?.state !== 'down') ?? named[0];
 }

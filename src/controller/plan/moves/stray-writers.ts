@@ -1,10 +1,50 @@
-import type { Move } from '../../../model/data/move.ts';
-import { hasSwitched, writerOn } from '../data/reused-volumes.ts';
+import { userOf } from '../../../model/data/data-users.ts';
+import { type Move, servicesInMove } from '../../../model/data/move.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { occupiesNode, tasksOn } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
-import { hasNoWayBack } from './failed-source.ts';
+import { hasNoWayBack, memberNamed } from './failed-source.ts';
 import { cancelMove } from './move.ts';
 
-/** What a move in progress does about a writer on the node that does not have the current data. Both copies then stay. */
+/**
+ * A move treats the volumes on one of its nodes as disposable: on the destination before the switch, and on the source
+ * after it. That ends once a writer starts there, for example because a manual `docker stack deploy` has removed its pin.
+ * Both copies then stay.
+ */
+
+/** A service or job that writes to these volumes on the node now, or may have done so since their services were stopped. */
+export function writerOn(
+  hostname: string,
+  { sources, stoppedAt = Number.POSITIVE_INFINITY }: Pick<Move, 'sources' | 'stoppedAt'>,
+  situation: LiveSituation,
+): ServiceView | undefined {
+  const member = memberNamed(hostname, situation)?.member;
+  // The swarm lists the old tasks of a node that is down. After an election, it does not know any node's state.
+  if (!member || member.state === 'down') return undefined;
+  const tasks = tasksOn(member.id, situation.swarm).filter(
+    (task) => task.desired !== 'shutdown' && task.desired !== 'remove' && occupiesNode(task),
+  );
+  // swarm-cronjob does not wait until its job has followed the data, and a run may end between two observations.
+  const mayHaveRun = ({ labels, constraints, deployment }: ServiceView): boolean =>
+    LABEL.cronjob in labels && (deployment?.run?.madeAt ?? 0) > stoppedAt && meetsConstraints(constraints, member);
+  return situation.swarm.services.find((service) => {
+    const { isGlobal, writes } = userOf(service);
+    // A global service runs on both nodes, and its volume holds them anyway.
+    if (isGlobal || !writes.some((source) => sources.includes(source))) return false;
+    return tasks.some(({ serviceId }) => serviceId === service.id) || mayHaveRun(service);
+  });
+}
+
+/** Whether the destination has the data that the services use. The swarm shows that before the phase `aside` is recorded. */
+export const hasSwitched = (move: Move, { swarm }: LiveSituation): boolean =>
+  move.phase === 'aside' ||
+  (move.isWhole === true &&
+    swarm.services.some(
+      (one) => servicesInMove(move).includes(one.name) && pinnedNodeFromConstraints(one) === move.to,
+    ));
 
 /** The move that cannot be verified, if a writer has run on its source since the switch. Otherwise the same object. */
 export const withSourceWriter = (move: Move, situation: LiveSituation): Move =>
