@@ -206,15 +206,22 @@ function servicesMissingData({ services }: DeclaredStack, situation: LiveSituati
   });
 }
 
-/** Whether any node lists the volume, apart from the empty one that a move has left behind. */
-const isOnSomeNode = (volume: string, { nodes, copies }: LiveSituation): boolean =>
-  nodes.some(
-    ({ machine, member }) =>
-      machine.localData?.some(({ kind, name }) => kind !== 'container' && matchesMountName(name, volume)) &&
-      !copiesOfSources(copies, [volume]).some(
-        ({ mark, disk }) => mark === 'emptied' && disk?.node === member?.hostname,
-      ),
-  );
+/** Whether any node lists the volume, apart from those without data that a move has left on either of its nodes. */
+function isOnSomeNode(volume: string, { nodes, copies, record }: LiveSituation): boolean {
+  const move = record.backups?.move;
+  const attempts = (record.rollout?.moves ?? []).filter(({ at, why }) => why !== undefined && at !== move?.asked);
+  const undelivered = [
+    ...(move && !move.isWhole && move.sources.includes(volume) ? [move.to] : []),
+    ...attempts.flatMap(({ to, volumes }) => (volumes.includes(volume) ? to : [])),
+  ];
+  return nodes.some(({ machine, member }) => {
+    if (!machine.localData?.some(({ kind, name }) => kind !== 'container' && matchesMountName(name, volume)))
+      return false;
+    const copy = copiesOfSources(copies, [volume]).find(({ disk }) => disk?.node === member?.hostname);
+    if (copy && isCurrent(copy)) return true;
+    return copy?.mark !== 'emptied' && !undelivered.includes(member?.hostname ?? '');
+  });
+}
 
 /**
  * The step that lists the repository, if a deployment or a service that awaits a restore needs a newer listing. Empty

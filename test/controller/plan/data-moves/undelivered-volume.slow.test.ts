@@ -1,0 +1,39 @@
+import { expect, it } from 'vitest';
+import { createBackupListings } from '../../../../src/controller/backup-listings.ts';
+import { SKEP } from '../../../../src/model/commands.ts';
+import type { MachineId } from '../../../../src/model/ids.ts';
+import { isAwaitingRestore } from '../../../../src/model/policy/pinned-node.ts';
+import { BACKUPS, HOME, labelled, postgres } from '../data/data-cluster.ts';
+import { anOperatedShop } from './operated-shop.ts';
+
+const MINUTE = 60_000;
+
+it.each(['stalled', 'canceled'])(
+  'a database that is created again does not start on the download of its %s move',
+  async (state) => {
+    const shop = await anOperatedShop({ db: postgres('rows', labelled(HOME)), api: { image: 'api:1' } });
+    const { acts, cluster, ports, clock } = shop.sim;
+    Object.assign(ports, {
+      listings: createBackupListings(ports.stores ?? expect.fail('there is no repository'), clock),
+    });
+    const move = () => shop.backups()?.move;
+    shop.commit('second', {}, BACKUPS);
+    await shop.until(() => (state === 'stalled' ? move()?.phase === 'last-bring' : move()?.rounds === 1));
+    const [from, to] = [move()?.from as MachineId, move()?.to as MachineId];
+    await acts.refuseDataWork(cluster, to);
+    if (state === 'canceled') await shop.untilHeld();
+    await acts.removeMachine(cluster, from);
+    await shop.wait(4 * MINUTE);
+    await acts.removeService(cluster, 'shop_db');
+    await shop.wait(2 * MINUTE);
+    await acts.refuseDataWork(cluster, to, false);
+    await shop.wait(8 * MINUTE);
+    const database = shop.world().swarms[0]?.services.find(({ name }) => name === 'shop_db');
+    expect(database && isAwaitingRestore(database)).toBe(true);
+
+    const snapshot = shop.status().move?.keptSnapshot ?? shop.status().move?.keptRound;
+    await shop.type(SKEP.restore('demo', 'shop_db'));
+    expect(shop.text()).toContain(snapshot ?? expect.fail('the status names no snapshot of the move'));
+    expect(shop.running()).toContain('shop_db');
+  },
+);
