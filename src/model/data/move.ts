@@ -60,7 +60,7 @@ export const moveSchema = z.object({
   emptied: z.exactOptional(z.string()),
   /**
    * After a failed phase `aside`: the host name that has the delivered data. Empty once other data has replaced that, or
-   * a writer has run on the source since the switch.
+   * a writer may have run on the source since the final copy.
    */
   dataOn: z.exactOptional(z.string()),
   /** The downtime, in ms. */

@@ -87,6 +87,9 @@ export function planMove(previous: Move, observation: MoveObservation): MovePlan
   const { next, placement } = plan;
   if (DOWNTIME_PHASES.includes(next.phase))
     return { ...plan, others: next.phase === previous.phase ? placementsToStop(next, observation) : {} };
+  // They may be running on the destination too, and a pin to the failed source would stop them.
+  if (next.phase === 'over' && next.why !== undefined && observation.hasLeftFailedSource)
+    return { ...plan, others: {} };
   // The others can be placed only after the service itself.
   const others =
     placement === null && next.phase !== 'return'
@@ -119,7 +122,9 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
   if (service.home === null && observation.hasLeftFailedSource && move.finalVersion !== undefined) {
     if (observation.isSourceUnknown) return planOf(move);
     const why = `the service was started on ${move.to} before skep had confirmed the final download, and ${move.from} has failed`;
-    return move.isWhole ? planOf(move, { home: move.to }) : planOf(enterPhase(move, 'over', now, { why }));
+    return move.isWhole
+      ? planOf(withUncertainSource(move), { home: move.to })
+      : planOf(enterPhase(move, 'over', now, { why }));
   }
   // An unpinned service could start on another node during the copy, or return to its old data.
   if (service.home === null) return planOf(move, { home: move.phase === 'aside' ? move.to : move.from });
@@ -233,6 +238,12 @@ function enterPhase(
 const afterCleanup = (move: Move, { problem }: DataResult, now: number): Move =>
   enterPhase(move, 'over', now, problem === null ? {} : { trouble: problem });
 
+/**
+ * The move whose service was updated after the final copy, and switches without its source. It may have run there meanwhile,
+ * so no verification may release that node.
+ */
+const withUncertainSource = (move: Move): Move => ({ ...move, dataOn: '' });
+
 /** The move without `isWhole`, its record that the destination has a complete copy. */
 const withoutCopy = ({ isWhole: _, ...move }: Move): Move => move;
 
@@ -335,7 +346,11 @@ function planPhase(
           placement: null,
         };
       if (phase === 'start' && observation.isDeploying) return unchanged;
-      if (phase === 'start') return { next: move, placement: { home: move.to, replicas: move.replicas } };
+      if (phase === 'start')
+        return {
+          next: isUpdated ? withUncertainSource(move) : move,
+          placement: { home: move.to, replicas: move.replicas },
+        };
       const final = { version, finalVersion: version };
       if (isWithoutSource && phase === 'last-copy') return transitionTo('last-bring', final);
       if (result === null) return unchanged;

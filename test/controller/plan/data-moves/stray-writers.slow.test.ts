@@ -7,7 +7,7 @@ import { writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
 import { installLeader } from '../../../../src/providers/simulated/raft.ts';
 import { startServiceUpdate } from '../../../../src/providers/simulated/updates.ts';
 import type { WorldService } from '../../../../src/providers/simulated/workload.ts';
-import { app, labelled, postgres } from '../data/data-cluster.ts';
+import { app, HOME, labelled, postgres } from '../data/data-cluster.ts';
 import { anOperatedShop } from './operated-shop.ts';
 import { FILES } from './shop.ts';
 
@@ -230,4 +230,44 @@ it('a destination whose cleanup has failed is not said to have only the download
   await shop.wait(15 * MINUTE);
   expect(shop.lastWriteOn(to)).toBeGreaterThan(0);
   expect(JSON.stringify(await shop.untilHeld())).not.toContain('only the download');
+});
+
+it.each(['start', 'last-bring'] as const)(
+  'a source that returns keeps the writes of a manual start in the phase %s',
+  async (phase) => {
+    const shop = await aShopWith({ db: postgres('rows'), api: { image: 'api:1', deploy: { replicas: 2 } } });
+    const { acts, cluster, clock } = shop.sim;
+    shop.commit('second');
+    await shop.untilPhase(phase);
+    if (phase === 'last-bring') await shop.sim.pass();
+    const { from = '' } = shop.backups()?.move ?? {};
+    await clock.step(MINUTE);
+    await shop.update('shop_db', () => ({ replicas: 1 }));
+    await clock.step(60 * MINUTE);
+    await shop.update('shop_db', () => (phase === 'start' ? {} : { replicas: 0 }));
+    const written = shop.lastWriteOn(from);
+    await clock.step(MINUTE);
+    await acts.stopMachine(cluster, from as MachineId);
+    await clock.step(2 * MINUTE);
+    if (phase === 'start') await shop.update('shop_db', unpinned, true);
+    await clock.step(2 * MINUTE);
+    await shop.wait(20 * MINUTE);
+    expect([shop.status().move?.state, shop.running()]).toEqual(['Moved', expect.arrayContaining(['shop_db'])]);
+    expect(shop.lastWriteOn(from)).toBeGreaterThanOrEqual(written);
+  },
+);
+
+it('services that share a volume all keep running on the destination if their source is destroyed', async () => {
+  const shop = await aShopWith({ web: app('uploads', labelled(FILES)), worker: app('uploads', labelled(HOME)) });
+  const { acts, cluster, clock } = shop.sim;
+  shop.commit('second');
+  await shop.untilPhase('last-bring');
+  await shop.sim.pass();
+  await clock.step(MINUTE);
+  await acts.removeMachine(cluster, shop.backups()?.move?.from as MachineId);
+  await clock.step(MINUTE);
+  for (const name of ['shop_web', 'shop_worker']) await shop.update(name, unpinned, true);
+  await clock.step(60 * MINUTE);
+  await shop.wait(5 * MINUTE);
+  expect(shop.running()).toEqual(['shop_web', 'shop_worker']);
 });
