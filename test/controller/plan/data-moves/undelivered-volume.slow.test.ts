@@ -14,7 +14,7 @@ it.each(['stalled', 'canceled'])(
     const shop = await anOperatedShop({ db: postgres('rows', labelled(HOME)), api: { image: 'api:1' } });
     const { acts, cluster, ports, clock } = shop.sim;
     Object.assign(ports, {
-      listings: createBackupListings(ports.stores ?? expect.fail('there is no repository'), clock),
+      listings: createBackupListings(Reflect.get(ports, 'stores'), clock),
     });
     const move = () => shop.backups()?.move;
     shop.commit('second', {}, BACKUPS);
