@@ -9,6 +9,7 @@ import { copiesOfSources, isBind, isCurrent, isTemplate } from '../../../model/d
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { type DeclaredStack, type DesiredService, STACK_LABEL } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { matchesMountName } from '../drains/local-data.ts';
 import { servicesSharingVolumes } from '../moves/may-move.ts';
@@ -207,21 +208,14 @@ function servicesMissingData({ services }: DeclaredStack, situation: LiveSituati
 }
 
 /** Whether any node lists the volume, apart from those without data that a move has left on either of its nodes. */
-function isOnSomeNode(volume: string, { nodes, copies, record }: LiveSituation): boolean {
-  const move = record.backups?.move;
-  const attempts = (record.rollout?.moves ?? []).filter(({ at, why }) => why !== undefined && at !== move?.asked);
-  const undelivered = [
-    ...(move && !move.isWhole && move.sources.includes(volume) ? [move.to] : []),
-    ...attempts.flatMap(({ to, volumes }) => (volumes.includes(volume) ? to : [])),
-  ];
-  return nodes.some(({ machine, member }) => {
-    if (!machine.localData?.some(({ kind, name }) => kind !== 'container' && matchesMountName(name, volume)))
-      return false;
+const isOnSomeNode = (volume: string, { nodes, copies }: LiveSituation): boolean =>
+  nodes.some(({ machine, member }) => {
+    const item = machine.localData?.find(({ kind, name }) => kind !== 'container' && matchesMountName(name, volume));
     const copy = copiesOfSources(copies, [volume]).find(({ disk }) => disk?.node === member?.hostname);
-    if (copy && isCurrent(copy)) return true;
-    return copy?.mark !== 'emptied' && !undelivered.includes(member?.hostname ?? '');
+    if (!item || copy?.mark === 'emptied') return false;
+    // The record has a copy for each volume that a move has filled, unless its node discards its data.
+    return !item.isReceived || copy !== undefined || isDiscarded(member?.labels ?? {});
   });
-}
 
 /**
  * The step that lists the repository, if a deployment or a service that awaits a restore needs a newer listing. Empty

@@ -8,10 +8,13 @@ import { anOperatedShop } from './operated-shop.ts';
 
 const MINUTE = 60_000;
 
-it.each(['stalled', 'canceled'])(
+it.each(['stalled', 'canceled', 'forgotten'])(
   'a database that is created again does not start on the download of its %s move',
   async (state) => {
-    const shop = await anOperatedShop({ db: postgres('rows', labelled(HOME)), api: { image: 'api:1' } });
+    const shop = await anOperatedShop(
+      { db: postgres('rows', labelled(HOME)), api: { image: 'api:1' } },
+      state === 'forgotten' ? 2 : 1,
+    );
     const { acts, cluster, ports, clock } = shop.sim;
     Object.assign(ports, {
       listings: createBackupListings(Reflect.get(ports, 'stores'), clock),
@@ -21,9 +24,12 @@ it.each(['stalled', 'canceled'])(
     await shop.until(() => (state === 'stalled' ? move()?.phase === 'last-bring' : move()?.rounds === 1));
     const [from, to] = [move()?.from as MachineId, move()?.to as MachineId];
     await acts.refuseDataWork(cluster, to);
-    if (state === 'canceled') await shop.untilHeld();
+    if (state !== 'stalled') await shop.untilHeld();
     await acts.removeMachine(cluster, from);
     await shop.wait(4 * MINUTE);
+    // The record has only the last request, even if that has failed.
+    const third = shop.machines().find((id) => id.includes('web') && id !== to) ?? '';
+    if (state === 'forgotten') await shop.run(SKEP.move('demo', 'shop_db', third));
     await acts.removeService(cluster, 'shop_db');
     await shop.wait(2 * MINUTE);
     await acts.refuseDataWork(cluster, to, false);
@@ -31,6 +37,7 @@ it.each(['stalled', 'canceled'])(
     const database = shop.world().swarms[0]?.services.find(({ name }) => name === 'shop_db');
     expect(database && isAwaitingRestore(database)).toBe(true);
 
+    if (state === 'forgotten') return;
     const snapshot = shop.status().move?.keptSnapshot ?? shop.status().move?.keptRound;
     await shop.type(SKEP.restore('demo', 'shop_db'));
     expect(shop.text()).toContain(snapshot ?? expect.fail('the status names no snapshot of the move'));
