@@ -3,7 +3,7 @@ import { expand } from '../../model/desired.ts';
 import { canonicalJson } from '../../model/hash.ts';
 import { HOLDS, type HoldReason, holdKind } from '../../model/hold.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import type { World } from '../../providers/simulated/world.ts';
+import type { World, WorldMachine } from '../../providers/simulated/world.ts';
 import { swarmsIn } from '../snapshot.ts';
 import { changesOf, type EndState, type Invariant, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
 import { isDestructive } from './observations.ts';
@@ -83,11 +83,14 @@ function findUnneededSurge(name: ClusterName, { worlds, statuses }: EndState): s
   );
   // Data that has arrived and moved on leaves such a copy too. S41 keeps that node, and a hold must offer its files.
   const steps = statuses.get(name)?.status.holds.flatMap(({ nextSteps = [] }) => nextSteps) ?? [];
-  const isSource = newest?.things?.some(
-    ({ replaced }) =>
-      replaced && steps.some(({ command }) => command === SKEP.returnToSource(name, replaced.service, newest.id)),
-  );
-  if (isSource) return undefined;
+  const isSource = ({ id, things = [] }: WorldMachine): boolean =>
+    things.some(
+      ({ replaced }) =>
+        replaced && steps.some(({ command }) => command === SKEP.returnToSource(name, replaced.service, id)),
+    );
+  if (newest && isSource(newest)) return undefined;
+  // If the data has gone to another node unverified, a restore may need the extra one. One hold stands for all such moves.
+  if (source.things?.some(({ replaced }) => replaced) && machines.some(isSource)) return undefined;
   return pool && inPool.length > pool.count && newest?.hash === pool.machineHash && !hasData ? newest.id : undefined;
 }
 
