@@ -60,9 +60,11 @@ export const moveSchema = z.object({
   emptied: z.exactOptional(z.string()),
   /**
    * After a failed phase `aside`: the host name that has the delivered data. Empty once other data has replaced that, or
-   * a writer may have run on the source since the final copy.
+   * a writer has run on the source since the switch.
    */
   dataOn: z.exactOptional(z.string()),
+  /** True: it switched without its source although the service was updated after the final copy, and may have run there. */
+  isUncertain: z.exactOptional(z.literal(true)),
   /** The downtime, in ms. */
   awayMs: z.exactOptional(z.number()),
   /** The last failure in this phase. */

@@ -52,6 +52,8 @@ const unverifiedSchema = z.object({
   started: optional(z.array(z.string())),
   /** The services have proved to work before, or none of them ran. The destination then only has to be up, with the data. */
   needsNoProof: flag,
+  /** See `isUncertain` of a move. Only an operator ends such a verification. */
+  isUncertain: flag,
 });
 export type UnverifiedMove = Stored<typeof unverifiedSchema>;
 

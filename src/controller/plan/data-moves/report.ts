@@ -185,7 +185,7 @@ function suspectOf(moved: string, { swarm }: LiveSituation): string {
 
 /** What an operator can do about a failed verification without deleting the files on the source. */
 function remediesOf(
-  { service, from, to, files, shortfall }: Verification,
+  { service, from, to, files, shortfall, unverified }: Verification,
   situation: LiveSituation,
 ): readonly Advice[] {
   const { record, infrastructure } = situation;
@@ -206,6 +206,11 @@ function remediesOf(
       latest.node !== from && returnStep('or', cluster, service, files),
     ];
   }
+  if (unverified.isUncertain)
+    return [
+      commandStep(`if somebody started it, read the files on ${from} as shown by `, SKEP.listReplaced(cluster)),
+      returnStep('or', cluster, service, files),
+    ];
   const { lacksBackup } = shortfall ?? {};
   const destination = nodeNamed(to, situation);
   const isUnprotected = destination && shortfall?.why === protectionProblemOf(destination, situation);

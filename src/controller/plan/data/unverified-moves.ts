@@ -94,6 +94,7 @@ function completedMove({ source, disk }: VolumeCopy, situation: LiveSituation): 
     to: deliveredTo(move, source, situation),
     aside: { service: move.service, mark: asideMarkOf(move) },
     ...(startedBy(move).length === 0 && { needsNoProof: true }),
+    ...(move.isUncertain && { isUncertain: true }),
   };
 }
 

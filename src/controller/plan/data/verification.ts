@@ -144,6 +144,7 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
     tasks === '' && destination?.member?.state === 'ready' && lateStartOf(copy, unverified, destination, situation);
   const shortfalls: readonly Shortfall[] = [
     ...(loss ? [{ why: loss, hasFailed: true }] : []),
+    ...(recorded.isUncertain ? [{ why: describeUncertainty(user.name, files.node), hasFailed: true }] : []),
     ...(lateStart ? [{ why: lateStart, hasFailed: true }] : []),
     ...(why === null ? [] : [{ why, hasFailed: isOverdue }]),
     ...(recorded.needsNoProof ? [] : group).flatMap(
@@ -157,6 +158,9 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
   const shortfall = isGivenUp ? null : (failure ?? shortfalls[0] ?? null);
   return { service: user.name, from: files.node, to, unverified, files, stableAt, shortfall };
 }
+
+const describeUncertainty = (service: string, from: string): string =>
+  `${service} was updated after its final copy, for example by an election, so skep cannot tell whether it ran on ${from} again. Unless somebody started it there, the files on ${from} have nothing that was not moved`;
 
 /** Whether an operator has requested a return to the files or other data for their services, and that has not ended yet. */
 function isRestorePending({ services }: MoveSource, { record, now }: LiveSituation): boolean {

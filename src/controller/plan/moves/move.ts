@@ -242,7 +242,7 @@ const afterCleanup = (move: Move, { problem }: DataResult, now: number): Move =>
  * The move whose service was updated after the final copy, and switches without its source. It may have run there meanwhile,
  * so no verification may release that node.
  */
-const withUncertainSource = (move: Move): Move => ({ ...move, dataOn: '' });
+const withUncertainSource = (move: Move): Move => ({ ...move, isUncertain: true });
 
 /** The move without `isWhole`, its record that the destination has a complete copy. */
 const withoutCopy = ({ isWhole: _, ...move }: Move): Move => move;

@@ -202,8 +202,11 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
   const { next, placement, others } = planMove(problem ? { ...move, trouble: problem } : move, observation);
   const reason = `${move.service} is moving to ${move.to} with its data`;
   const placements = { ...others, ...(placement && { [move.service]: placement }) };
+  // A placement removes the evidence for these facts, and could succeed although the write of the record fails.
+  const recorded = situation.record.backups?.move;
+  const isRecorded = next.dataOn === recorded?.dataOn && next.isUncertain === recorded?.isUncertain;
   const steps = situation.swarm.services.flatMap(({ id, name, version }): readonly Step[] => {
-    const placement = placements[name];
+    const placement = isRecorded && placements[name];
     return placement ? [{ kind: 'place-service', service: id, name, version, to: placement, why: reason }] : [];
   });
   if (next.phase === move.phase && next.since === move.since && (work || operationForPhase(move) === null)) {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ok } from '../../../../src/base/result.ts';
+import { fail, ok } from '../../../../src/base/result.ts';
 import { ON_SERVER, SKEP } from '../../../../src/model/commands.ts';
 import type { Move } from '../../../../src/model/data/move.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
@@ -247,13 +247,35 @@ it.each(['start', 'last-bring'] as const)(
     await shop.update('shop_db', () => (phase === 'start' ? {} : { replicas: 0 }));
     const written = shop.lastWriteOn(from);
     await clock.step(MINUTE);
-    await acts.stopMachine(cluster, from as MachineId);
+    await acts.freeze(cluster, from as MachineId);
     await clock.step(2 * MINUTE);
     if (phase === 'start') await shop.update('shop_db', unpinned, true);
     await clock.step(2 * MINUTE);
-    await shop.wait(20 * MINUTE);
+    // The switch removes the evidence, so it must wait for this write.
+    const { records } = shop.sim.provider;
+    const swap = records.swap.bind(records);
+    let failures = 1;
+    records.swap = async (...args) =>
+      args[2]?.backups?.move?.isUncertain && failures-- > 0
+        ? fail({ kind: 'conflict', what: 'the record' })
+        : swap(...args);
+    await shop.untilPhase('over');
+    await acts.thaw(cluster, from as MachineId);
+    await shop.wait(2 * MINUTE);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.wait(15 * MINUTE);
     expect([shop.status().move?.state, shop.running()]).toEqual(['Moved', expect.arrayContaining(['shop_db'])]);
     expect(shop.lastWriteOn(from)).toBeGreaterThanOrEqual(written);
+    // The emptied volume has no writes, and the service has not run on other data.
+    expect(shop.status().volumes?.find(({ node }) => node === from)).toMatchObject({
+      contents: 'empty',
+      moveSource: { isDiverged: false },
+    });
+    const [hold] = shop.status().holds;
+    await shop.type(hold?.nextSteps?.at(-1)?.command ?? '');
+    await shop.wait(3 * MINUTE);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.until(() => !shop.machines().includes(from));
   },
 );
 
