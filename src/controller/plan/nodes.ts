@@ -5,6 +5,7 @@ import { describeUnreachableServers } from '../../model/hosts/unreachable-cause.
 import type { InfrastructureView, Machine } from '../../model/observed.ts';
 import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import { isFenced, LABEL } from '../../model/swarm/labels.ts';
+import { isDiscarded } from '../../model/swarm/local-data-item.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { isReassignedWorker } from './reassigned-worker.ts';
 
@@ -268,3 +269,7 @@ export function describeUnreachableEngine(machine: Machine): string {
   if (silence) return describeUnreachableServers([machine], '').why;
   return `the engine of ${id} is unreachable${detail ? ` (${detail})` : ''}`;
 }
+
+/** Whether the node's label or its pool declares its local data disposable. */
+export const discardsData = ({ member, pool }: Node): boolean =>
+  isDiscarded(member?.labels) || pool?.localData === 'Discard';

@@ -66,7 +66,7 @@ function mayNeedToReturn(move: Move, record: ClusterRecord, { swarm, data }: Obs
   const isReady = (node: string) => members.some(({ hostname, state }) => hostname === node && state === 'ready');
   const isPinned = services.some((view) => view.name === move.service && pinnedNodeFromConstraints(view) === to);
   if (phase !== 'over' || why !== undefined || !isPinned || !isReady(from) || !isReady(to)) return false;
-  if (refusesDataWork(to, record, data)) return false;
+  if (move.isUncertain || refusesDataWork(to, record, data)) return false;
   const copies = copiesOfSources(recordedCopies(record, services), sources);
   // The move would then take other data back than it has delivered.
   if (copies.some((copy) => copy.disk?.node === from && moveSourceOf(copy, record, services)?.isDiverged)) return false;

@@ -9,10 +9,10 @@ import { copiesOfSources, isBind, isCurrent, isTemplate } from '../../../model/d
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { type DeclaredStack, type DesiredService, STACK_LABEL } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
-import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { matchesMountName } from '../drains/local-data.ts';
 import { servicesSharingVolumes } from '../moves/may-move.ts';
+import { discardsData } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { pinOf, reachableNode, restoreTarget, sharersOf } from './data-nodes.ts';
 import { hasLeftItsDisk, hasLeftItsVolume } from './disk-identity.ts';
@@ -208,13 +208,16 @@ function servicesMissingData({ services }: DeclaredStack, situation: LiveSituati
 }
 
 /** Whether any node lists the volume, apart from those without data that a move has left on either of its nodes. */
-const isOnSomeNode = (volume: string, { nodes, copies }: LiveSituation): boolean =>
-  nodes.some(({ machine, member }) => {
+const isOnSomeNode = (volume: string, { nodes, copies, record }: LiveSituation): boolean =>
+  nodes.some((node) => {
+    const { machine, member } = node;
     const item = machine.localData?.find(({ kind, name }) => kind !== 'container' && matchesMountName(name, volume));
     const copy = copiesOfSources(copies, [volume]).find(({ disk }) => disk?.node === member?.hostname);
     if (!item || copy?.mark === 'emptied') return false;
-    // The record has a copy for each volume that a move has filled, unless its node discards its data.
-    return !item.isReceived || copy !== undefined || isDiscarded(member?.labels ?? {});
+    if (!item.isReceived || copy) return true;
+    // The record has a copy for each volume that an earlier move has filled, unless its node discards its data.
+    const { to, isWhole = false, sources = [] } = record.backups?.move ?? {};
+    return to === member?.hostname && sources.includes(volume) ? isWhole : discardsData(node);
   });
 
 /**

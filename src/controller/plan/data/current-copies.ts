@@ -12,20 +12,13 @@ import {
 import { splitImage } from '../../../model/image-reference.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { newDataNodeOf } from '../backups/missing-data.ts';
+import { discardsData } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { withFacts } from './copy-facts.ts';
 import { followDisks, followSharers, isGoneFrom } from './follow.ts';
 import { withReusedVolumes } from './reused-volumes.ts';
 import { copiesWrittenBy } from './unplaced-writers.ts';
-import {
-  discardsData,
-  holdsData,
-  isRemote,
-  itemsOf,
-  liveServicesBySource,
-  nodeNamed,
-  oncePerSituation,
-} from './users.ts';
+import { holdsData, isRemote, itemsOf, liveServicesBySource, nodeNamed, oncePerSituation } from './users.ts';
 
 /**
  * A copy is the record of one source (a volume or host directory) on one disk. It is current if it has the data that

@@ -14,9 +14,9 @@ import { pinOf } from '../backups/data-nodes.ts';
 import { diskOf, hasDisk } from '../backups/disk-identity.ts';
 import { isStoppedBySkep, newDataNodeOf, planDisk } from '../backups/missing-data.ts';
 import { servicesSharingVolumes } from '../moves/may-move.ts';
-import type { Node } from '../nodes.ts';
+import { discardsData, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
-import { discardsData, futureUsers, hasLocally, itemsOf, nodeNamed } from './users.ts';
+import { futureUsers, hasLocally, itemsOf, nodeNamed } from './users.ts';
 
 /**
  * Tracks which disks have the data of one local source (a volume or host directory). A copy is the record of the source

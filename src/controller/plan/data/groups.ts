@@ -7,10 +7,10 @@ import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { type Member, PLAIN_SERVICE, type ServiceView, type SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, canPlace, capacitiesOf, capacityAfterPlacing, tasksOn } from '../drains/placement.ts';
-import { isJoining, type Node } from '../nodes.ts';
+import { discardsData, isJoining, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { type DataChange, liveServiceOf } from './change.ts';
-import { discardsData, isRemote } from './users.ts';
+import { isRemote } from './users.ts';
 
 /**
  * Services that share a local source (a volume or host directory) must run on one node, and form a group. Groups are

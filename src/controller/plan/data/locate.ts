@@ -17,12 +17,12 @@ import {
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { Member, ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { occupiesNode, tasksOn } from '../drains/placement.ts';
-import { isJoining, type Node } from '../nodes.ts';
+import { discardsData, isJoining, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { type DataChange, liveServiceOf, nodesWithEmptyCopies } from './change.ts';
 import { canShareNode, isPermanentlyPinned } from './groups.ts';
 import { isJobLeftBehind } from './jobs-on-data.ts';
-import { discardsData, hasLocally, isRemote, isRetained, itemsOf, liveServicesBySource, nodeNamed } from './users.ts';
+import { hasLocally, isRemote, isRetained, itemsOf, liveServicesBySource, nodeNamed } from './users.ts';
 
 /**
  * Finds the nodes that have a service's data, so that a deployment can keep the service there. A source is a volume or

@@ -5,12 +5,11 @@ import type { ObservedStack } from '../../../model/stack.ts';
 import { servicesOf } from '../../../model/swarm/stack-services.ts';
 import type { Member } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks } from '../drains/placement.ts';
-import type { Node } from '../nodes.ts';
+import { discardsData, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { changeOf, type DataChange } from './change.ts';
 import { chooseNode, type DataGroup, fitsOn, groupOf } from './groups.ts';
 import { locate } from './locate.ts';
-import { discardsData } from './users.ts';
 
 /**
  * From edition 2, a Compose project is colocated: it keeps its new data on one node, its state node. The choice has no

@@ -4,9 +4,10 @@ import { isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { diskOf, hostnameOf } from '../backups/disk-identity.ts';
+import { discardsData } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { isGoneFrom } from './follow.ts';
-import { discardsData, hasLocally, nodeNamed } from './users.ts';
+import { hasLocally, nodeNamed } from './users.ts';
 
 /**
  * Updates the recorded copies of a local volume or host directory that only global services and jobs use. A job's task

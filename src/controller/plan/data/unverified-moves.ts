@@ -9,10 +9,11 @@ import { type LocalDataItem, MAX_LISTED_ITEMS } from '../../../model/swarm/local
 import { isJob } from '../drains/placement.ts';
 import { asideMarkOf } from '../moves/phase-work.ts';
 import { writerOn } from '../moves/stray-writers.ts';
+import { discardsData } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
 import { isGoneFrom } from './follow.ts';
-import { discardsData, nodeNamed } from './users.ts';
+import { nodeNamed } from './users.ts';
 
 /**
  * Follows the data that a move has delivered, because only that data can verify the move. The record names the node that
@@ -106,7 +107,7 @@ function unseenMove(move: Move, copy: VolumeCopy, situation: LiveSituation): Unv
   const { service, from, since, stoppedAt = since } = move;
   const isListed = filesOn(from, situation).some(({ mark }) => mark === asideMarkOf(move));
   // A superseded copy holds its node meanwhile, so it can wait for the listing.
-  if (!isCurrent(copy) && !(isListed && move.dataOn === '')) return undefined;
+  if (!isCurrent(copy) && !(isListed && (move.dataOn === '' || move.isUncertain))) return undefined;
   const unverified = { at: since, since, tasks: '', stoppedAt, to: '', aside: { service, mark: asideMarkOf(move) } };
   return areFilesGone(unverified, from, situation) ? undefined : unverified;
 }
@@ -166,7 +167,8 @@ function followMove(
   const hasMovedOn =
     move?.isWhole && move.from === followed.to && move.sources.includes(source) && nodes.includes(move.to);
   const to = hasMovedOn ? move.to : followed.to;
-  if (to === from) return [];
+  // A move back does not bring the writes that the source's files may have.
+  if (to === from) return followed.isUncertain ? [{ ...followed, to: '' }] : [];
   const isElsewhere = nodes.length > 0 && !nodes.includes(to);
   const isLost = hasLostVolume(to, source, situation) || (volume !== source && wasDeleted(to, volume, situation));
   return [{ ...followed, to: isElsewhere || isLost ? '' : to }];

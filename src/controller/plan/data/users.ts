@@ -3,7 +3,6 @@ import { type DataUser, declaredUserOf, userOf } from '../../../model/data/data-
 import { normalizeSource } from '../../../model/data/volumes.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { hostnameOf } from '../backups/disk-identity.ts';
 import { matchesMountName } from '../drains/local-data.ts';
@@ -87,10 +86,6 @@ export function isRemote(
   const wasMoved = copies.some((copy) => copy.source === source && copy.mark === 'emptied');
   return !wasMoved && nodes.some((node) => itemsOf(node, source).length > 0);
 }
-
-/** Whether the node's label or its pool declares its local data disposable. */
-export const discardsData = ({ member, pool }: Node): boolean =>
-  isDiscarded(member?.labels) || pool?.localData === 'Discard';
 
 /** The node with this host name. If several have it, one that is not down is preferred. */
 export const nodeNamed = (hostname: string | undefined, { nodes }: LiveSituation): Node | undefined =>

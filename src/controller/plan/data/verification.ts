@@ -14,12 +14,12 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { backupMethodOf, reasonCannotStop } from '../backups/method.ts';
 import { isJob, tasksOn } from '../drains/placement.ts';
 import { servicesSharingVolumes } from '../moves/may-move.ts';
-import type { Node } from '../nodes.ts';
+import { discardsData, type Node } from '../nodes.ts';
 import { underReplicatedServices } from '../rollout/pace.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
 import { areFilesGone, type FollowedMove, leadingVolumeOf, movesFrom } from './unverified-moves.ts';
-import { discardsData, nodeNamed } from './users.ts';
+import { nodeNamed } from './users.ts';
 
 /**
  * Verifies a move: its source keeps the files as of the stop, and may be removed only once the services have worked on
@@ -144,7 +144,6 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
     tasks === '' && destination?.member?.state === 'ready' && lateStartOf(copy, unverified, destination, situation);
   const shortfalls: readonly Shortfall[] = [
     ...(loss ? [{ why: loss, hasFailed: true }] : []),
-    ...(recorded.isUncertain ? [{ why: describeUncertainty(user.name, files.node), hasFailed: true }] : []),
     ...(lateStart ? [{ why: lateStart, hasFailed: true }] : []),
     ...(why === null ? [] : [{ why, hasFailed: isOverdue }]),
     ...(recorded.needsNoProof ? [] : group).flatMap(
@@ -152,7 +151,12 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
     ),
     ...(isRestorePending(files, situation) ? [{ why: 'a restore or a return is pending', hasFailed: false }] : []),
   ];
-  const failure = shortfalls.find(({ hasFailed }) => hasFailed);
+  // It comes last, because its hold offers the deletion of the files.
+  const doubt =
+    recorded.isUncertain && shortfalls.length === 0
+      ? { why: describeUncertainty(user.name, files.node), hasFailed: true }
+      : undefined;
+  const failure = shortfalls.find(({ hasFailed }) => hasFailed) ?? doubt;
   // An operator has deleted the files, so the source has nothing left to protect.
   const isGivenUp = failure && areFilesGone(recorded, files.node, situation);
   const shortfall = isGivenUp ? null : (failure ?? shortfalls[0] ?? null);

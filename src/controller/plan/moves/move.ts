@@ -244,8 +244,8 @@ const afterCleanup = (move: Move, { problem }: DataResult, now: number): Move =>
  */
 const withUncertainSource = (move: Move): Move => ({ ...move, isUncertain: true });
 
-/** The move without `isWhole`, its record that the destination has a complete copy. */
-const withoutCopy = ({ isWhole: _, ...move }: Move): Move => move;
+/** The move without `isWhole`, its record that the destination has a complete copy, and without any doubt about that. */
+const withoutCopy = ({ isWhole: _, isUncertain: __, ...move }: Move): Move => move;
 
 /**
  * Repeats a phase that failed while the service was still running, or cancels the move at `MAX_FAILURES` failures in a

@@ -57,10 +57,18 @@ export const withSourceWriter = (move: Move, situation: LiveSituation): Move =>
  * writes. The cleanup then keeps that node's files. Otherwise returns the same object.
  */
 export function applyDestinationWriter(move: Move, situation: LiveSituation): Move {
-  const writer = hasSwitched(move, situation) ? undefined : writerOn(move.to, move, situation);
-  if (!writer) return move;
+  if (hasSwitched(move, situation)) return move;
   const { isFresh, ...rest } = move;
   const keeping = isFresh ? rest : move;
+  const writer = writerOn(move.to, move, situation);
+  if (!writer) {
+    // The switch may have been applied without being recorded, and undone by hand since.
+    const view = situation.swarm.services.find(({ name }) => name === move.service);
+    if (move.phase !== 'start' || view?.replicas === 0) return move;
+    const isUnpinned = view !== undefined && pinnedNodeFromConstraints(view) === null;
+    const why = `${move.service} has lost its pin, and may have run on ${move.to}`;
+    return isUnpinned ? cancelMove(keeping, situation.now, why) : keeping;
+  }
   const why = `${writer.name} has run on ${move.to} before the switch, and its writes there are not on ${move.from}`;
   // The first download sets those files aside anyway, and a move that ended now would leave the service unpinned.
   const mayContinue = (move.phase === 'copy' && move.rounds === 0) || hasNoWayBack(move, situation);

@@ -271,6 +271,13 @@ it.each(['start', 'last-bring'] as const)(
       contents: 'empty',
       moveSource: { isDiverged: false },
     });
+    if (phase === 'last-bring') {
+      await shop.type(SKEP.move('demo', 'shop_db', from));
+      await shop.type(SKEP.retry('demo', 'rollout'));
+      await shop.wait(20 * MINUTE);
+      expect(shop.lastWriteOn(from)).toBeGreaterThanOrEqual(written);
+      return expect(shop.status().holds[0]?.why).toContain('is not verified');
+    }
     const [hold] = shop.status().holds;
     await shop.type(hold?.nextSteps?.at(-1)?.command ?? '');
     await shop.wait(3 * MINUTE);
@@ -292,4 +299,22 @@ it('services that share a volume all keep running on the destination if their so
   await clock.step(60 * MINUTE);
   await shop.wait(5 * MINUTE);
   expect(shop.running()).toEqual(['shop_web', 'shop_worker']);
+});
+
+it('the destination stays if a switch that was not recorded is undone by hand', async () => {
+  const shop = await aShopWith({ db: postgres('rows') });
+  shop.commit('second');
+  await shop.untilPhase('last-bring');
+  const { from = '', to = '' } = shop.backups()?.move ?? {};
+  while (!shop.world().swarms[0]?.services.some(({ constraints }) => constraints.join().includes(to))) {
+    await shop.sim.clock.step(250);
+    await shop.sim.pass();
+  }
+  await shop.sim.clock.step(30 * MINUTE);
+  await shop.update('shop_db', () => ({ constraints: [`node.hostname==${from}`] }), true);
+  const written = shop.lastWriteOn(to);
+  expect(written).toBeGreaterThan(0);
+  await shop.sim.clock.step(2 * MINUTE);
+  await shop.wait(8 * MINUTE);
+  expect(shop.lastWriteOn(to)).toBeGreaterThanOrEqual(written);
 });

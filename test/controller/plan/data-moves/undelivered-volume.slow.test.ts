@@ -44,3 +44,29 @@ it.each(['stalled', 'canceled', 'forgotten'])(
     expect(shop.running()).toContain('shop_db');
   },
 );
+
+it.each([
+  ['waits for a restore if its move was canceled', false],
+  ['starts on its data if its move has finished', true],
+])('on a node that discards its data, a database that is created again %s', async (_, isMoved) => {
+  const shop = await anOperatedShop({ db: postgres('rows', labelled(HOME)), api: { image: 'api:1' } }, 2);
+  const { acts, cluster, ports, clock } = shop.sim;
+  Object.assign(ports, { listings: createBackupListings(Reflect.get(ports, 'stores'), clock) });
+  const from = shop.status().backups?.[0]?.node as MachineId;
+  const to = shop.machines().find((id) => id.includes('web') && id !== from) as MachineId;
+  shop.commit(
+    'first',
+    {},
+    { ...BACKUPS, ...(isMoved && { workers: [{ name: 'web', count: 2, localData: 'Discard' }] }) },
+  );
+  if (!isMoved) await acts.labelByHand(cluster, to, { 'skep.data': 'discard' });
+  await shop.wait(MINUTE);
+  shop.sim.hooks.beforePass = async () => {};
+  shop.ask('move', { service: 'shop_db', to, limitMs: 5 * MINUTE });
+  await (isMoved ? shop.untilPhase('over') : shop.until(() => shop.backups()?.move?.rounds === 1));
+  await acts.removeMachine(cluster, from);
+  await shop.wait(15 * MINUTE);
+  await acts.removeService(cluster, 'shop_db');
+  await shop.wait(6 * MINUTE);
+  expect(shop.running()?.includes('shop_db')).toBe(isMoved);
+});
