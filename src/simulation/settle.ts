@@ -39,7 +39,8 @@ export async function runUntilSettled(
       worlds.list().map((name) => worlds.read(name)?.revision),
     ]);
     const isVerifying = end.worlds.some((world) => isRolloutVerifying(world, clock.now()));
-    if (currentState !== previousState || isVerifying) stableSince = clock.monotonic();
+    if (currentState !== previousState || isVerifying || end.worlds.some(isDestinationJoining))
+      stableSince = clock.monotonic();
     previousState = currentState;
     const isHeld = [...end.statuses.values()].every((s) => isDone(s, end) || isSettled(s));
     if (isHeld && clock.monotonic() - stableSince > MIN_STABLE_MS) return end;
@@ -47,6 +48,10 @@ export async function runUntilSettled(
   }
   return currentEndState(sim, documents);
 }
+
+/** A rollout's extra machine is removed only once it has joined, or `health.startupTimeout` has passed. */
+const isDestinationJoining = ({ record, machines }: EndState['worlds'][number]): boolean =>
+  record?.rollout?.surgeFor !== undefined && machines.some(({ joining }) => joining !== null);
 
 function currentEndState({ clock, tree, worlds }: Simulation, documents: SimulatedSpecs): EndState {
   const declared = new Map<ClusterName, string | null>();
