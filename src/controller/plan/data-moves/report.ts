@@ -208,7 +208,7 @@ function remediesOf(
   }
   if (unverified.isUncertain)
     return [
-      commandStep(`if somebody started it, read the files on ${from} as shown by `, SKEP.listReplaced(cluster)),
+      commandStep(`if an operator started it, read the files on ${from} as shown by `, SKEP.listReplaced(cluster)),
       returnStep('or', cluster, service, files),
     ];
   const { lacksBackup } = shortfall ?? {};

@@ -164,7 +164,7 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
 }
 
 const describeUncertainty = (service: string, from: string): string =>
-  `${service} was updated after its final copy, for example by an election, so skep cannot tell whether it ran on ${from} again. Unless somebody started it there, the files on ${from} have nothing that was not moved`;
+  `${service} was updated after its final copy, for example by an election, so skep cannot tell whether it ran on ${from} again. Unless an operator started it there, the files on ${from} have nothing that was not moved`;
 
 /** Whether an operator has requested a return to the files or other data for their services, and that has not ended yet. */
 function isRestorePending({ services }: MoveSource, { record, now }: LiveSituation): boolean {

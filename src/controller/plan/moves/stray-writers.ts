@@ -53,24 +53,27 @@ export const withSourceWriter = (move: Move, situation: LiveSituation): Move =>
     : move;
 
 /**
- * Cancels the move if a writer has run on its destination before the switch, because another download would replace those
- * writes. The cleanup then keeps that node's files. Otherwise returns the same object.
+ * Keeps the destination's files if a writer may have run there before the switch. If that is likely, also cancels the move,
+ * because another download would replace those writes. Otherwise returns the same object.
  */
 export function applyDestinationWriter(move: Move, situation: LiveSituation): Move {
   if (hasSwitched(move, situation)) return move;
+  const { service, from, to, phase, rounds } = move;
+  const services = situation.swarm.services.filter(({ name }) => servicesInMove(move).includes(name));
+  const isFirstUpload = phase === 'copy' && rounds === 0;
+  const writer = writerOn(to, move, situation);
+  // A move pins its services during the first upload. Without that pin, a task may have started and ended anywhere.
+  const isUnpinned = !isFirstUpload && services.some((one) => pinnedNodeFromConstraints(one) === null);
+  // The switch may have been applied without being recorded, and undone since.
+  const mayHaveSwitched =
+    phase === 'start' && !services.some(({ name, replicas }) => name === service && replicas === 0);
+  if (!writer && !isUnpinned && !mayHaveSwitched) return move;
   const { isFresh, ...rest } = move;
   const keeping = isFresh ? rest : move;
-  const writer = writerOn(move.to, move, situation);
-  if (!writer) {
-    // The switch may have been applied without being recorded, and undone by hand since.
-    const view = situation.swarm.services.find(({ name }) => name === move.service);
-    if (move.phase !== 'start' || view?.replicas === 0) return move;
-    const isUnpinned = view !== undefined && pinnedNodeFromConstraints(view) === null;
-    const why = `${move.service} has lost its pin, and may have run on ${move.to}`;
-    return isUnpinned ? cancelMove(keeping, situation.now, why) : keeping;
-  }
-  const why = `${writer.name} has run on ${move.to} before the switch, and its writes there are not on ${move.from}`;
   // The first download sets those files aside anyway, and a move that ended now would leave the service unpinned.
-  const mayContinue = (move.phase === 'copy' && move.rounds === 0) || hasNoWayBack(move, situation);
-  return mayContinue ? keeping : cancelMove(keeping, situation.now, why);
+  if (isFirstUpload || hasNoWayBack(move, situation) || !(writer || (isUnpinned && mayHaveSwitched))) return keeping;
+  const why = writer
+    ? `${writer.name} has run on ${to} before the switch, and its writes there are not on ${from}`
+    : `${service} has lost its pin, and may have run on ${to}`;
+  return cancelMove(keeping, situation.now, why);
 }

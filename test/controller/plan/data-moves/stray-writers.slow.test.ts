@@ -318,3 +318,54 @@ it('the destination stays if a switch that was not recorded is undone by hand', 
   await shop.wait(8 * MINUTE);
   expect(shop.lastWriteOn(to)).toBeGreaterThanOrEqual(written);
 });
+
+it.each(['last-bring', 'start'] as const)(
+  'the destination stays if the service has run there unseen and without its pin in the phase %s',
+  async (phase) => {
+    const shop = await afterManualStart(phase);
+    // Docker replaces the task on the source.
+    await shop.update('shop_db', () => ({ constraints: [`node.hostname!=${shop.to}`] }), true);
+    for (let i = 0; i < 4; i++) {
+      await shop.sim.clock.step(30_000);
+      await shop.update('none', () => ({}));
+    }
+    const holds = JSON.stringify(await shop.untilHeld());
+    expect(holds).toContain(phase === 'start' ? 'has lost its pin' : 'downtime limit');
+    expect(shop.machines()).toContain(shop.to);
+    // A pending download still runs. receive.sh keeps the files that it replaces, which the simulator does not model.
+    if (phase === 'start') expect(shop.lastWriteOn(shop.to)).toBeGreaterThanOrEqual(shop.written);
+  },
+);
+
+/** The source fails in the phase `last-bring`, and the version of the service changes as in an election. */
+async function beforeUncertainSwitch(machine: string) {
+  const shop = await aShopWith({ db: postgres('rows') });
+  shop.commit(machine);
+  await shop.untilPhase('last-bring');
+  const from = shop.backups()?.move?.from as MachineId;
+  await shop.sim.acts.freeze(shop.sim.cluster, from);
+  await shop.sim.clock.step(MINUTE);
+  await shop.update('shop_db', () => ({}));
+  return { ...shop, thaw: () => shop.sim.acts.thaw(shop.sim.cluster, from) };
+}
+
+it('an uncertain move whose service does not start reports that failure, and no move back', async () => {
+  const shop = await beforeUncertainSwitch('data-never-starts');
+  await shop.untilPhase('over');
+  await shop.thaw();
+  await shop.wait(2 * MINUTE);
+  await shop.type(SKEP.retry('demo', 'rollout'));
+  await shop.wait(10 * MINUTE);
+  expect(shop.backups()?.move?.isUncertain).toBe(true);
+  expect(shop.status().holds[0]?.why).toContain('has not run on');
+  expect(shop.status().move).not.toHaveProperty('moveBack');
+});
+
+it('a move is no longer uncertain once its source has repeated the final copy', async () => {
+  const shop = await beforeUncertainSwitch('second');
+  await shop.until(() => shop.backups()?.move?.isUncertain);
+  await shop.thaw();
+  await shop.sim.clock.step(MINUTE);
+  await shop.untilReady();
+  expect(shop.backups()?.move).toMatchObject({ finalCopies: 2 });
+});
