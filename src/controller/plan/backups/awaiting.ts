@@ -216,8 +216,8 @@ const isOnSomeNode = (volume: string, { nodes, copies, record }: LiveSituation):
     if (!item || copy?.mark === 'emptied') return false;
     if (!item.isReceived || copy) return true;
     // The record has a copy for each volume that an earlier move has filled, unless its node discards its data.
-    const { to, isWhole = false, sources = [] } = record.backups?.move ?? {};
-    return to === member?.hostname && sources.includes(volume) ? isWhole : discardsData(node);
+    const { to, isWhole = false, why, sources = [] } = record.backups?.move ?? {};
+    return to === member?.hostname && sources.includes(volume) ? isWhole && why === undefined : discardsData(node);
   });
 
 /**

@@ -70,3 +70,21 @@ it.each([
   await shop.wait(6 * MINUTE);
   expect(shop.running()?.includes('shop_db')).toBe(isMoved);
 });
+
+it('a database that is created again does not start on the complete download of a move that was then canceled', async () => {
+  const shop = await anOperatedShop({ db: postgres('rows'), api: { image: 'api:1' } });
+  const { acts, cluster, ports, clock } = shop.sim;
+  Object.assign(ports, { listings: createBackupListings(Reflect.get(ports, 'stores'), clock) });
+  shop.commit('second', {}, BACKUPS);
+  await shop.untilPhase('start');
+  const from = shop.backups()?.move?.from as MachineId;
+  shop.commit('second', {}, { ...BACKUPS, stacks: [] });
+  await shop.wait(3 * MINUTE);
+  shop.commit('second', {}, BACKUPS);
+  await shop.wait(5 * MINUTE);
+  await acts.removeMachine(cluster, from);
+  await shop.wait(8 * MINUTE);
+  await acts.removeService(cluster, 'shop_db');
+  await shop.wait(5 * MINUTE);
+  expect(shop.running()).toEqual(['shop_api']);
+});
