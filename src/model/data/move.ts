@@ -63,7 +63,7 @@ export const moveSchema = z.object({
    * a writer has run on the source since the switch.
    */
   dataOn: z.exactOptional(z.string()),
-  /** True: it switched without its source although the service was updated after the final copy, and may have run there. */
+  /** True: it switched without its source although the service was updated or a job has run since the final copy. */
   isUncertain: z.exactOptional(z.literal(true)),
   /** The downtime, in ms. */
   awayMs: z.exactOptional(z.number()),

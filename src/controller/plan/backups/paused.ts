@@ -6,6 +6,7 @@ import type { Wait } from '../../../model/plan.ts';
 import type { Step } from '../../../model/step.ts';
 import { failedSourceHold, hasNoWayBack } from '../moves/failed-source.ts';
 import { cancelMove } from '../moves/move.ts';
+import { applyDestinationWriter } from '../moves/stray-writers.ts';
 import { isLive, type Situation } from '../situation.ts';
 import { planBackups } from './backups.ts';
 
@@ -36,7 +37,14 @@ export function planStoppedServices(situation: Situation): StoppedServicesPlan |
   if (isMoving && move.phase !== 'return' && !mayHaveLostSource(move, situation))
     return {
       steps: [],
-      nextRecord: { ...otherFields, move: cancelMove(move, situation.now, 'the cluster was paused') },
+      nextRecord: {
+        ...otherFields,
+        move: cancelMove(
+          isLive(situation) ? applyDestinationWriter(move, situation) : move,
+          situation.now,
+          'the cluster was paused',
+        ),
+      },
       wait,
     };
   const plan = planBackups(situation);

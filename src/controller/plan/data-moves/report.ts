@@ -206,9 +206,9 @@ function remediesOf(
       latest.node !== from && returnStep('or', cluster, service, files),
     ];
   }
-  if (unverified.isUncertain)
+  if (shortfall?.isDoubt)
     return [
-      commandStep(`if an operator started it, read the files on ${from} as shown by `, SKEP.listReplaced(cluster)),
+      commandStep(`to look for later writes, read the files on ${from} as shown by `, SKEP.listReplaced(cluster)),
       returnStep('or', cluster, service, files),
     ];
   const { lacksBackup } = shortfall ?? {};
@@ -222,7 +222,8 @@ function remediesOf(
       );
   return [
     destination?.machine.leaving ? `move the data to another node before ${to} is terminated` : diagnosis,
-    !refusesDataWork(to, record, situation.data) &&
+    !unverified.isUncertain &&
+      !refusesDataWork(to, record, situation.data) &&
       checkMove(service, from, situation).ok &&
       commandStep('or move the current data back: ', SKEP.move(cluster, service, from)),
     returnStep('or', cluster, service, files),

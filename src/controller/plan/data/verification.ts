@@ -36,6 +36,8 @@ interface Shortfall {
   readonly why: string;
   /** True if waiting is unlikely to help. */
   readonly hasFailed: boolean;
+  /** True: nothing is missing, but the source may have later writes. */
+  readonly isDoubt?: boolean;
   /** The service whose backup is missing. */
   readonly lacksBackup?: string;
 }
@@ -154,7 +156,7 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
   // It comes last, because its hold offers the deletion of the files.
   const doubt =
     recorded.isUncertain && shortfalls.length === 0
-      ? { why: describeUncertainty(user.name, files.node), hasFailed: true }
+      ? { why: describeUncertainty(user.name, files.node), hasFailed: true, isDoubt: true }
       : undefined;
   const failure = shortfalls.find(({ hasFailed }) => hasFailed) ?? doubt;
   // An operator has deleted the files, so the source has nothing left to protect.
@@ -164,7 +166,7 @@ function verificationOf(copy: VolumeCopy, recorded: FollowedMove, situation: Liv
 }
 
 const describeUncertainty = (service: string, from: string): string =>
-  `${service} was updated after its final copy, for example by an election, so skep cannot tell whether it ran on ${from} again. Unless an operator started it there, the files on ${from} have nothing that was not moved`;
+  `after the final copy, a job has run or ${service} was updated, for example by an election, so skep cannot tell whether ${from} has later writes. It has none unless a job or ${service} ran there`;
 
 /** Whether an operator has requested a return to the files or other data for their services, and that has not ended yet. */
 function isRestorePending({ services }: MoveSource, { record, now }: LiveSituation): boolean {

@@ -33,6 +33,8 @@ export interface MoveObservation {
   readonly isWithoutSource?: boolean;
   /** After an election, the source may yet turn out to be ready. */
   readonly isSourceUnknown?: boolean;
+  /** A job has used the volumes since the stop. That cancels the move, unless it finishes without its source. */
+  readonly hasJobRun?: boolean;
   /** The service runs on the destination, and could not return to the source now. */
   readonly hasLeftFailedSource?: boolean;
   /** A deployment that was planned for the source is still running, and may yet start a service there. */
@@ -239,8 +241,8 @@ const afterCleanup = (move: Move, { problem }: DataResult, now: number): Move =>
   enterPhase(move, 'over', now, problem === null ? {} : { trouble: problem });
 
 /**
- * The move whose service was updated after the final copy, and switches without its source. It may have run there meanwhile,
- * so no verification may release that node.
+ * The move that switches without its source, although its service was updated or a job has run since the final copy. The
+ * source may have later writes, so no verification may release that node.
  */
 const withUncertainSource = (move: Move): Move => ({ ...move, isUncertain: true });
 
@@ -348,7 +350,7 @@ function planPhase(
       if (phase === 'start' && observation.isDeploying) return unchanged;
       if (phase === 'start')
         return {
-          next: isUpdated ? withUncertainSource(move) : move,
+          next: isUpdated || observation.hasJobRun ? withUncertainSource(move) : move,
           placement: { home: move.to, replicas: move.replicas },
         };
       const final = { version, finalVersion: version };

@@ -48,9 +48,11 @@ export function observeMove(move: Move, situation: LiveSituation, result: MoveOb
   const { swarm, now } = situation;
   const movingServices = movingServicesOf(move, swarm);
   const observed = observeServices(move, swarm, now);
+  const jobRun = runningJob(move, swarm) ?? jobSinceStop(move, situation);
   return {
     ...observed,
     result,
+    hasJobRun: jobRun !== null,
     isWithoutSource: isFinishingWithoutSource(move, situation),
     isSourceUnknown: isSourceUnknown(move, situation),
     hasLeftFailedSource: isSourceUnusable(move, situation) && runsOn(move.to, move.service, swarm),
@@ -60,8 +62,7 @@ export function observeMove(move: Move, situation: LiveSituation, result: MoveOb
       reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ??
       newVolumeUser(move, swarm) ??
       newVolume(move, movingServices, situation) ??
-      runningJob(move, swarm) ??
-      jobSinceStop(move, situation) ??
+      jobRun ??
       volatileReasonAmong(movingServices) ??
       (move.phase === 'bring' && result ? reasonNoLongerMovable(move, situation) : null),
   };

@@ -1,5 +1,5 @@
 import { userOf } from '../../../model/data/data-users.ts';
-import { type Move, servicesInMove } from '../../../model/data/move.ts';
+import { isStoppedByMove, type Move, servicesInMove } from '../../../model/data/move.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -22,9 +22,9 @@ export function writerOn(
   situation: LiveSituation,
 ): ServiceView | undefined {
   const member = memberNamed(hostname, situation)?.member;
+  if (!member) return undefined;
   // The swarm lists the old tasks of a node that is down. After an election, it does not know any node's state.
-  if (!member || member.state === 'down') return undefined;
-  const tasks = tasksOn(member.id, situation.swarm).filter(
+  const tasks = (member.state === 'down' ? [] : tasksOn(member.id, situation.swarm)).filter(
     (task) => task.desired !== 'shutdown' && task.desired !== 'remove' && occupiesNode(task),
   );
   // swarm-cronjob does not wait until its job has followed the data, and a run may end between two observations.
@@ -62,8 +62,9 @@ export function applyDestinationWriter(move: Move, situation: LiveSituation): Mo
   const services = situation.swarm.services.filter(({ name }) => servicesInMove(move).includes(name));
   const isFirstUpload = phase === 'copy' && rounds === 0;
   const writer = writerOn(to, move, situation);
-  // A move pins its services during the first upload. Without that pin, a task may have started and ended anywhere.
-  const isUnpinned = !isFirstUpload && services.some((one) => pinnedNodeFromConstraints(one) === null);
+  // A stopped service that was started without its pin may have had a task anywhere.
+  const isUnpinned =
+    isStoppedByMove(move) && services.some((one) => one.replicas !== 0 && pinnedNodeFromConstraints(one) === null);
   // The switch may have been applied without being recorded, and undone since.
   const mayHaveSwitched =
     phase === 'start' && !services.some(({ name, replicas }) => name === service && replicas === 0);

@@ -301,23 +301,34 @@ it('services that share a volume all keep running on the destination if their so
   expect(shop.running()).toEqual(['shop_web', 'shop_worker']);
 });
 
-it('the destination stays if a switch that was not recorded is undone by hand', async () => {
-  const shop = await aShopWith({ db: postgres('rows') });
-  shop.commit('second');
-  await shop.untilPhase('last-bring');
-  const { from = '', to = '' } = shop.backups()?.move ?? {};
-  while (!shop.world().swarms[0]?.services.some(({ constraints }) => constraints.join().includes(to))) {
-    await shop.sim.clock.step(250);
-    await shop.sim.pass();
-  }
-  await shop.sim.clock.step(30 * MINUTE);
-  await shop.update('shop_db', () => ({ constraints: [`node.hostname==${from}`] }), true);
-  const written = shop.lastWriteOn(to);
-  expect(written).toBeGreaterThan(0);
-  await shop.sim.clock.step(2 * MINUTE);
-  await shop.wait(8 * MINUTE);
-  expect(shop.lastWriteOn(to)).toBeGreaterThanOrEqual(written);
-});
+it.each([false, true])(
+  'the destination stays if a switch that was not recorded is undone by hand, with a pause: %s',
+  async (isPaused) => {
+    const shop = await aShopWith({ db: postgres('rows') });
+    shop.commit('second');
+    await shop.untilPhase('last-bring');
+    const { from = '', to = '' } = shop.backups()?.move ?? {};
+    while (!shop.world().swarms[0]?.services.some(({ constraints }) => constraints.join().includes(to))) {
+      await shop.sim.clock.step(250);
+      await shop.sim.pass();
+    }
+    await shop.sim.clock.step(30 * MINUTE);
+    await shop.update(
+      'shop_db',
+      ({ labels }) => ({ constraints: [`node.hostname==${from}`], labels: { ...labels, 'skep.home': from } }),
+      true,
+    );
+    if (isPaused) {
+      shop.sim.hooks.beforePass = async () => {};
+      shop.ask('pause', { until: shop.sim.clock.now() + 4 * MINUTE });
+    }
+    const written = shop.lastWriteOn(to);
+    expect(written).toBeGreaterThan(0);
+    await shop.sim.clock.step(2 * MINUTE);
+    await shop.wait(8 * MINUTE);
+    expect(shop.lastWriteOn(to)).toBeGreaterThanOrEqual(written);
+  },
+);
 
 it.each(['last-bring', 'start'] as const)(
   'the destination stays if the service has run there unseen and without its pin in the phase %s',
@@ -358,6 +369,7 @@ it('an uncertain move whose service does not start reports that failure, and no 
   await shop.wait(10 * MINUTE);
   expect(shop.backups()?.move?.isUncertain).toBe(true);
   expect(shop.status().holds[0]?.why).toContain('has not run on');
+  expect(shop.status().holds[0]?.nextSteps?.[0]?.command).toBe(SKEP.explain('demo', 'shop_db'));
   expect(shop.status().move).not.toHaveProperty('moveBack');
 });
 
@@ -369,3 +381,27 @@ it('a move is no longer uncertain once its source has repeated the final copy', 
   await shop.untilReady();
   expect(shop.backups()?.move).toMatchObject({ finalCopies: 2 });
 });
+
+it.each(['last-bring', 'aside'] as const)(
+  'a source that goes down in the phase %s keeps the writes of a job that has just run there',
+  async (phase) => {
+    const shop = await aShopWith({ web: web(), cron });
+    const { acts, cluster, clock } = shop.sim;
+    shop.commit('second');
+    await shop.untilPhase(phase);
+    const from = shop.backups()?.move?.from as MachineId;
+    await shop.update('shop_cron', started);
+    await clock.step(20_000);
+    await shop.update('none', () => ({}));
+    await acts.freeze(cluster, from);
+    await clock.step(40_000);
+    const written = shop.lastWriteOn(from);
+    expect(written).toBeGreaterThan((shop.backups()?.move?.stoppedAt ?? 0) + 5_000);
+    await shop.untilPhase('over');
+    await acts.thaw(cluster, from);
+    await shop.wait(3 * MINUTE);
+    await shop.type(SKEP.retry('demo', 'rollout'));
+    await shop.wait(12 * MINUTE);
+    expect(shop.lastWriteOn(from)).toBeGreaterThanOrEqual(written);
+  },
+);
