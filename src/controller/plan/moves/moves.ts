@@ -26,6 +26,7 @@ interface MovesPlan {
 /** Polling intervals. Each phase of the downtime usually ends within `EAGER_MS`, and clients wait for every poll. */
 const POLL_MS = { running: 1_000, stopped: 300, eager: 50 } as const;
 const EAGER_MS = 1_500;
+const MAX_START_BACKOFF_MS = 10_000;
 
 /** The delay after a phase was recorded. */
 const REQUEUE_MS = 1;
@@ -215,7 +216,10 @@ function advanceMove(move: Move, situation: LiveSituation, order: MoveOrder | un
     return {
       steps: [...steps, ...startSteps, ...images.steps],
       nextRecord: state,
-      requeueAfterMs: pollInterval(next, situation.now),
+      requeueAfterMs: Math.max(
+        pollInterval(next, situation.now),
+        startSteps.length > 0 ? startBackoff(next, situation.now) : 0,
+      ),
     };
   }
   // A canceled move leaves only copies on the destination.
@@ -230,6 +234,10 @@ function pollInterval(move: Move, now: number): number {
   if (move.stoppedAt === undefined) return POLL_MS.running;
   return isStoppedByMove(move) && now - move.since < EAGER_MS ? POLL_MS.eager : POLL_MS.stopped;
 }
+
+/** Doubles the time between the attempts to start a phase's container, unless clients are waiting. In ms. */
+const startBackoff = (move: Move, now: number): number =>
+  isStoppedByMove(move) ? 0 : Math.min(now - move.since, MAX_START_BACKOFF_MS);
 
 /** The plan that records a move's new phase together with its work, before that work starts. */
 function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
