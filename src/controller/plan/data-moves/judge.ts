@@ -1,7 +1,9 @@
 import { agentVersionIn, isSupportedAgent } from '../../../model/agent-version.ts';
 import { backsUp, userOf } from '../../../model/data/data-users.ts';
 import { servicesInMove } from '../../../model/data/move.ts';
+import { moveThatLeftInPlace } from '../../../model/data/move-source.ts';
 import { describeDisplacement, nodesRunning } from '../../../model/data/volume-locations.ts';
+import { copiesOfSources } from '../../../model/data/volumes.ts';
 import { pinnedNodeFromConstraints, withPinnedNode } from '../../../model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
@@ -85,7 +87,10 @@ export function judgeNode(node: Node, situation: LiveSituation, destination?: Me
       obstacles.push(destination ? checked.problem : problemOnNewNode(checked.problem, sharers, target, situation));
       continue;
     }
-    obstacles.push(...groupObstaclesOf(checked.value, sharers, situation));
+    obstacles.push(
+      ...groupObstaclesOf(checked.value, sharers, situation),
+      ...unfinishedMovesOf(checked.value, situation),
+    );
     groups.push(checked.value);
     swarm = withServicesOn(target, servicesInMove(checked.value), swarm);
   }
@@ -100,6 +105,15 @@ export function judgeNode(node: Node, situation: LiveSituation, destination?: Me
     obstacles: drainHold ? [drainHold.why] : [...new Set(obstacles)],
   };
 }
+
+/** A move whose source still has the old files in their volume is not verified, so its data does not move on by itself. */
+const unfinishedMovesOf = ({ sources }: Movable, { copies, record, swarm }: LiveSituation): readonly string[] =>
+  copiesOfSources(copies, sources).flatMap((copy) => {
+    const move = moveThatLeftInPlace(copy, record, swarm.services);
+    return move
+      ? `the move of ${move.service} from ${move.from} is not verified, because skep could not set the old files aside there`
+      : [];
+  });
 
 /** Why a group cannot move to a node that does not exist yet, whose made-up name no constraint can allow. */
 function problemOnNewNode(

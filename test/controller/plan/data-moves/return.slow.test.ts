@@ -214,3 +214,20 @@ it('a constraint on a destination that no longer exists is held without the advi
   expect(shop.status().stacks?.[0]?.because).toContain(`let shop_db run on ${from}`);
   expect(shop.status().stacks?.[0]?.because).not.toContain('skep move');
 });
+
+it('a revert does not move the data back onto a source that has failed to set its files aside', async () => {
+  const shop = await aWorker(DATABASE);
+  const { acts, cluster } = shop.sim;
+  shop.commit('second');
+  await shop.untilPhase('start');
+  const { from = '', to = '' } = shop.backups()?.move ?? {};
+  await acts.refuseDataWork(cluster, from as MachineId);
+  await shop.untilPhase('over');
+  await acts.refuseDataWork(cluster, from as MachineId, false);
+  shop.commit('first');
+  const [hold] = await shop.untilHeld();
+  expect(pinnedNodeFromConstraints(shop.service('shop_db'))).toBe(to);
+  await runAdvice(hold?.release ?? '', SKEP.move('demo', 'shop_db', from), shop.type);
+  await shop.wait(10 * MINUTE);
+  expect(shop.machines()).not.toContain(to);
+});
