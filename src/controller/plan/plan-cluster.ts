@@ -8,6 +8,7 @@ import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Step } from '../../model/step.ts';
 import { planStoppedServices } from './backups/paused.ts';
+import { advanceData } from './data/advance.ts';
 import { planFenceRemovals } from './data/fencing.ts';
 import { planDeletion } from './lifecycle/deletion.ts';
 import {
@@ -37,7 +38,7 @@ import { planBackupStop } from './recovery/backup-stop.ts';
 import { holdOldManagersStopped, withoutRemovedManagers } from './recovery/old-managers.ts';
 import { planRecovery } from './recovery/recovery.ts';
 import { planReturned } from './recovery/returned.ts';
-import { type PlanFacts, type Situation, situationOf, sortObserved } from './situation.ts';
+import { isLive, type PlanFacts, type Situation, situationOf, sortObserved } from './situation.ts';
 
 /**
  * Plans one cluster: the next safe batch of steps, the holds and the waits. Pure function.
@@ -211,7 +212,9 @@ function restrictedPlan(cluster: ExistingCluster, fallbackSteps: readonly Step[]
   const resumePlan = planStoppedServices(situation);
   const { steps, waits } = planFenceRemovals(situation);
   if (resumePlan === null) return { ...EMPTY, batch: [...fallbackSteps, ...steps], waits, differences, holds };
-  const next = nextRecord(situation, { ready: false, backups: resumePlan.nextRecord });
+  // Only the phase that starts the services shows where a restore or a move has put their data.
+  const copies = isLive(situation) && { copies: advanceData(situation, record.deployments ?? {}) };
+  const next = nextRecord(situation, { ready: false, backups: resumePlan.nextRecord, ...copies });
   const recordSteps = next ? [recordStep(next, recordWriteReason(record, next))] : [];
   const batch = [...recordSteps, ...steps, ...resumePlan.steps];
   const { wait, hold } = resumePlan;

@@ -231,3 +231,20 @@ it('a revert does not move the data back onto a source that has failed to set it
   await shop.wait(10 * MINUTE);
   expect(shop.machines()).not.toContain(to);
 });
+
+it('a return that finishes during a pause records that the data is on the source', async () => {
+  const shop = await afterSwitch(DATABASE);
+  const { hooks, clock } = shop.sim;
+  await shop.wait(5_000);
+  const readInbox = hooks.beforePass;
+  let currentWhilePaused: unknown;
+  hooks.beforePass = async () => {
+    await readInbox?.();
+    const { phase, volumes = [] } = shop.status();
+    if (phase === 'Paused')
+      currentWhilePaused = volumes.flatMap(({ state, node }) => (state === 'Superseded' ? [] : node));
+    else if (shop.backups()?.operation?.phase === 'swap') shop.ask('pause', { until: clock.now() + 3 * MINUTE });
+  };
+  await shop.type(shop.back('shop_db'));
+  expect(currentWhilePaused).toEqual([shop.from]);
+});
