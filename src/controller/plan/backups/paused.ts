@@ -6,7 +6,7 @@ import type { Wait } from '../../../model/plan.ts';
 import type { Step } from '../../../model/step.ts';
 import { failedSourceHold, hasNoWayBack } from '../moves/failed-source.ts';
 import { cancelMove } from '../moves/move.ts';
-import { applyDestinationWriter } from '../moves/stray-writers.ts';
+import { applyDestinationWriter, withSourceWriter } from '../moves/stray-writers.ts';
 import { isLive, type Situation } from '../situation.ts';
 import { planBackups } from './backups.ts';
 
@@ -32,7 +32,7 @@ export function planStoppedServices(situation: Situation): StoppedServicesPlan |
   const isMoving = move !== undefined && isStoppedByMove(move);
   const stoppedByLegacyWork = work?.still?.since === undefined ? [] : [work.service];
   const [service] = isMoving ? [move.service] : [...servicesStoppedBy(otherFields.operation), ...stoppedByLegacyWork];
-  if (service === undefined) return null;
+  if (service === undefined) return planStrayWriters(situation);
   const wait = { what: `${service} is started again`, recheckMs: RECHECK_MS };
   if (isMoving && move.phase !== 'return' && !mayHaveLostSource(move, situation))
     return {
@@ -57,6 +57,19 @@ export function planStoppedServices(situation: Situation): StoppedServicesPlan |
       ...(hold && { hold }),
     }
   );
+}
+
+/** Records a writer on the wrong node of a move that waits, because its task may have ended by the time the move continues. */
+function planStrayWriters(situation: Situation): StoppedServicesPlan | null {
+  const { move, work, ...otherFields } = situation.record.backups ?? { services: {} };
+  if (!move || move.phase === 'over' || !isLive(situation)) return null;
+  const observed = withSourceWriter(move, situation);
+  const next = applyDestinationWriter(observed, situation);
+  if (next === move) return null;
+  // The recorded cleanup of a destination would treat its files as disposable.
+  const nextRecord = { ...otherFields, move: next, ...(work && next === observed && { work }) };
+  const what = `the move of ${move.service} keeps the files on both of its nodes`;
+  return { steps: [], nextRecord, wait: { what, recheckMs: RECHECK_MS } };
 }
 
 /** Whether a cancellation could leave the services down, although the move can still deliver their data. */

@@ -35,8 +35,8 @@ export interface MoveObservation {
   readonly isSourceUnknown?: boolean;
   /** A job has used the volumes since the stop. That cancels the move, unless it finishes without its source. */
   readonly hasJobRun?: boolean;
-  /** The service runs on the destination, and could not return to the source now. */
-  readonly hasLeftFailedSource?: boolean;
+  /** The node on which the service runs, if that is not the source, and it could not return there now. */
+  readonly runsAwayOn?: string | undefined;
   /** A deployment that was planned for the source is still running, and may yet start a service there. */
   readonly isDeploying?: boolean;
   /** The service was removed, and the record has the destination's copy as the only current one. */
@@ -89,8 +89,8 @@ export function planMove(previous: Move, observation: MoveObservation): MovePlan
   const { next, placement } = plan;
   if (DOWNTIME_PHASES.includes(next.phase))
     return { ...plan, others: next.phase === previous.phase ? placementsToStop(next, observation) : {} };
-  // They may be running on the destination too, and a pin to the failed source would stop them.
-  if (next.phase === 'over' && next.why !== undefined && observation.hasLeftFailedSource)
+  // They may be running elsewhere too, and a pin to the failed source would stop them.
+  if (next.phase === 'over' && next.why !== undefined && observation.runsAwayOn !== undefined)
     return { ...plan, others: {} };
   // The others can be placed only after the service itself.
   const others =
@@ -107,7 +107,8 @@ export function planMove(previous: Move, observation: MoveObservation): MovePlan
  */
 function planService(previous: Move, observation: MoveObservation): ServiceMovePlan {
   const { service, now } = observation;
-  const move = withDowntime(withReplicas(previous, observation), observation);
+  const timed = withDowntime(withReplicas(previous, observation), observation);
+  const move = observation.isWithoutSource && observation.hasJobRun ? withUncertainSource(timed) : timed;
   const planOf = (next: Move, placement: Placement | null = null): ServiceMovePlan => ({ next, placement });
   if (move.phase === 'over') return planOf(move);
   if (service === null) return planOf(afterRemoval(move, observation));
@@ -121,12 +122,13 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
     return planOf(enterPhase(switchedMove, 'aside', now));
   }
   // An operator has started the service. A pin to the failed source would stop it, on what may be its latest data.
-  if (service.home === null && observation.hasLeftFailedSource && move.finalVersion !== undefined) {
+  const { runsAwayOn } = observation;
+  if (service.home === null && runsAwayOn !== undefined && move.phase !== 'aside') {
     if (observation.isSourceUnknown) return planOf(move);
-    const why = `the service was started on ${move.to} before skep had confirmed the final download, and ${move.from} has failed`;
-    return move.isWhole
+    const why = `${move.from} has failed, and the service was started on ${runsAwayOn}, where skep has not confirmed its data`;
+    return move.isWhole && runsAwayOn === move.to
       ? planOf(withUncertainSource(move), { home: move.to })
-      : planOf(enterPhase(move, 'over', now, { why }));
+      : planOf(enterPhase(move, 'over', now, cancellationOf(move, why)));
   }
   // An unpinned service could start on another node during the copy, or return to its old data.
   if (service.home === null) return planOf(move, { home: move.phase === 'aside' ? move.to : move.from });
@@ -244,7 +246,7 @@ const afterCleanup = (move: Move, { problem }: DataResult, now: number): Move =>
  * The move that switches without its source, although its service was updated or a job has run since the final copy. The
  * source may have later writes, so no verification may release that node.
  */
-const withUncertainSource = (move: Move): Move => ({ ...move, isUncertain: true });
+const withUncertainSource = (move: Move): Move => (move.isUncertain ? move : { ...move, isUncertain: true });
 
 /** The move without `isWhole`, its record that the destination has a complete copy, and without any doubt about that. */
 const withoutCopy = ({ isWhole: _, isUncertain: __, ...move }: Move): Move => move;
@@ -350,7 +352,7 @@ function planPhase(
       if (phase === 'start' && observation.isDeploying) return unchanged;
       if (phase === 'start')
         return {
-          next: isUpdated || observation.hasJobRun ? withUncertainSource(move) : move,
+          next: isUpdated ? withUncertainSource(move) : move,
           placement: { home: move.to, replicas: move.replicas },
         };
       const final = { version, finalVersion: version };

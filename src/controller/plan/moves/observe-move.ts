@@ -55,7 +55,7 @@ export function observeMove(move: Move, situation: LiveSituation, result: MoveOb
     hasJobRun: jobRun !== null,
     isWithoutSource: isFinishingWithoutSource(move, situation),
     isSourceUnknown: isSourceUnknown(move, situation),
-    hasLeftFailedSource: isSourceUnusable(move, situation) && runsOn(move.to, move.service, swarm),
+    runsAwayOn: isSourceUnusable(move, situation) ? otherNodeRunning(move, swarm) : undefined,
     isDeploying: isDeploying(move, situation),
     isDelivered: observed.service === null && isDelivered(move, situation),
     obstacle:
@@ -68,8 +68,10 @@ export function observeMove(move: Move, situation: LiveSituation, result: MoveOb
   };
 }
 
-const runsOn = (hostname: string, name: string, swarm: SwarmView): boolean =>
-  swarm.services.some((service) => service.name === name && nodesRunning(service, swarm).includes(hostname));
+const otherNodeRunning = ({ service, from }: Move, swarm: SwarmView): string | undefined =>
+  swarm.services
+    .flatMap((view) => (view.name === service ? nodesRunning(view, swarm) : []))
+    .find((node) => node !== from);
 
 const isDelivered = ({ sources, to }: Move, { copies }: LiveSituation): boolean =>
   nodesOfCopies(copiesOfSources(copies, sources).filter(isCurrent)).join() === to;

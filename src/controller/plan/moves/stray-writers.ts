@@ -62,9 +62,8 @@ export function applyDestinationWriter(move: Move, situation: LiveSituation): Mo
   const services = situation.swarm.services.filter(({ name }) => servicesInMove(move).includes(name));
   const isFirstUpload = phase === 'copy' && rounds === 0;
   const writer = writerOn(to, move, situation);
-  // A stopped service that was started without its pin may have had a task anywhere.
-  const isUnpinned =
-    isStoppedByMove(move) && services.some((one) => one.replicas !== 0 && pinnedNodeFromConstraints(one) === null);
+  // A stopped service that has lost its pin may have had a task anywhere.
+  const isUnpinned = isStoppedByMove(move) && services.some((one) => pinnedNodeFromConstraints(one) === null);
   // The switch may have been applied without being recorded, and undone since.
   const mayHaveSwitched =
     phase === 'start' && !services.some(({ name, replicas }) => name === service && replicas === 0);

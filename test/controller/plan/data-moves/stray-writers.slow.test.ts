@@ -208,7 +208,7 @@ it('a database that starts on the empty destination during the first upload retu
   expect(shop.lastWriteOn(shop.from)).toBeGreaterThan(0);
 });
 
-it.each(['last-bring', 'start'] as const)(
+it.each(['bring', 'last-bring', 'start'] as const)(
   'a database that was started in the phase %s keeps running if its source is destroyed',
   async (phase) => {
     const shop = await afterManualStart(phase, true);
@@ -405,3 +405,22 @@ it.each(['last-bring', 'aside'] as const)(
     expect(shop.lastWriteOn(from)).toBeGreaterThanOrEqual(written);
   },
 );
+
+it('the destination keeps the writes of a database that has run there during a pause, and was stopped again', async () => {
+  const shop = await aShopWith({ db: postgres('rows'), api: { image: 'api:1', deploy: { replicas: 2 } } });
+  shop.commit('second');
+  await shop.untilPhase('last-bring');
+  const { to = '' } = shop.backups()?.move ?? {};
+  await shop.type(SKEP.pause('demo'));
+  await shop.wait(MINUTE);
+  await shop.update('shop_db', unpinned, true);
+  await shop.wait(5 * MINUTE);
+  const written = shop.lastWriteOn(to);
+  expect(written).toBeGreaterThan(0);
+  await shop.update('shop_db', () => ({ replicas: 0 }));
+  await shop.wait(MINUTE);
+  await shop.type(SKEP.resume('demo'));
+  await shop.wait(6 * MINUTE);
+  expect(shop.lastWriteOn(to)).toBeGreaterThanOrEqual(written);
+  expect(JSON.stringify(shop.world().machines.find(({ id }) => id === to)?.things)).not.toContain('_moved_');
+});
