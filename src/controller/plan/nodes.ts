@@ -5,7 +5,7 @@ import { describeUnreachableServers } from '../../model/hosts/unreachable-cause.
 import type { InfrastructureView, Machine } from '../../model/observed.ts';
 import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import { isFenced, LABEL } from '../../model/swarm/labels.ts';
-import { isDiscarded } from '../../model/swarm/local-data-item.ts';
+import { isDiscarded, type LocalDataItem, MAX_LISTED_ITEMS } from '../../model/swarm/local-data-item.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { isReassignedWorker } from './reassigned-worker.ts';
 
@@ -273,3 +273,9 @@ export function describeUnreachableEngine(machine: Machine): string {
 /** Whether the node's label or its pool declares its local data disposable. */
 export const discardsData = ({ member, pool }: Node): boolean =>
   isDiscarded(member?.labels) || pool?.localData === 'Discard';
+
+/** The node's listing, if it proves that the node has nothing else. One that is missing, stale or cut off does not. */
+export function completeListingOf(node: Node | undefined): readonly LocalDataItem[] | null {
+  const { engine, localData, hasStaleListing } = node?.machine ?? {};
+  return engine && localData && !hasStaleListing && localData.length < MAX_LISTED_ITEMS ? localData : null;
+}

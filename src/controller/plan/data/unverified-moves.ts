@@ -5,11 +5,10 @@ import { isMoveMark, parseReplacedVolume, type ReplacedBy, timeOfMark } from '..
 import { copiesOfSources, isCurrent, type UnverifiedMove, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
-import { type LocalDataItem, MAX_LISTED_ITEMS } from '../../../model/swarm/local-data-item.ts';
 import { isJob } from '../drains/placement.ts';
 import { asideMarkOf } from '../moves/phase-work.ts';
 import { writerOn } from '../moves/stray-writers.ts';
-import { discardsData } from '../nodes.ts';
+import { completeListingOf, discardsData } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies } from './current-copies.ts';
 import { isGoneFrom } from './follow.ts';
@@ -191,16 +190,10 @@ export function wasReceived({ source, disk }: VolumeCopy, { copies, record }: Li
   return copiesOfSources(copies, [source]).some((copy) => copy.wasReceived && copy.disk?.node === disk?.node);
 }
 
-/** The node's listing, if it proves that the node has nothing else. One that is missing, stale or cut off does not. */
-function completeListingOf(hostname: string, situation: LiveSituation): readonly LocalDataItem[] | null {
-  const { engine, localData, hasStaleListing } = nodeNamed(hostname, situation)?.machine ?? {};
-  return engine && localData && !hasStaleListing && localData.length < MAX_LISTED_ITEMS ? localData : null;
-}
-
 /** Whether the node no longer lists the volume that a move created there. Docker may have created it again. */
 function wasDeleted(hostname: string, source: string, situation: LiveSituation): boolean {
   const copy = { source, disk: { node: hostname }, users: [] };
-  const listing = wasReceived(copy, situation) ? completeListingOf(hostname, situation) : null;
+  const listing = wasReceived(copy, situation) ? completeListingOf(nodeNamed(hostname, situation)) : null;
   return listing !== null && !listing.some(({ name, isReceived }) => isReceived && name === source);
 }
 
@@ -222,7 +215,7 @@ const filesOn = (hostname: string | undefined, situation: LiveSituation): readon
 
 /** Whether the source is known not to have the move's files. */
 export function areFilesGone({ at, aside }: UnverifiedMove, from: string, situation: LiveSituation): boolean {
-  if (!completeListingOf(from, situation) || situation.now - at < LISTING_LAG_MS) return false;
+  if (!completeListingOf(nodeNamed(from, situation)) || situation.now - at < LISTING_LAG_MS) return false;
   return !filesOn(from, situation).some(
     ({ service, mark }) => !aside || (service === aside.service && mark === aside.mark),
   );

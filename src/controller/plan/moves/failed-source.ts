@@ -6,7 +6,7 @@ import { formatUtcTime } from '../../../model/iso-time.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { saveSnapshotStep } from '../../../model/problems/save-snapshot.ts';
 import { isTerminating } from '../../../model/terminating-machine.ts';
-import type { Node } from '../nodes.ts';
+import { completeListingOf, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 
 /**
@@ -67,6 +67,23 @@ export const reasonSourceLost = ({ from, isWhole }: Move, { swarm }: LiveSituati
   isWhole || swarm.members.some(({ hostname, state }) => hostname === from && state !== 'down')
     ? null
     : `${from} is down or has left the swarm`;
+
+/**
+ * Repeats the final download of a move without its source, if a volume was deleted on the destination before the switch.
+ * No verification would follow an empty start. Otherwise returns the same object.
+ */
+export function applyDeletedDownload(move: Move, situation: LiveSituation): Move {
+  const { isWhole: _, received = [], finalCopies = 0, ...rest } = move;
+  const service = situation.swarm.services.find(({ name }) => name === move.service);
+  const isWaiting = move.phase === 'start' && service && pinnedNodeFromConstraints(service) === move.from;
+  const listing =
+    isWaiting && isFinishingWithoutSource(move, situation) && completeListingOf(memberNamed(move.to, situation));
+  if (!listing) return move;
+  // A deleted volume counts again once it is listed, so an outdated listing repeats nothing.
+  const listed = received.filter((volume) => listing.some(({ name, isReceived }) => isReceived && name === volume));
+  if (listed.length === received.length) return move;
+  return { ...rest, phase: 'last-bring', since: situation.now, received: listed, finalCopies: finalCopies + 1 };
+}
 
 /** Why a move without its source cannot finish. Null while the destination exists: one that is down may return before the source. */
 export function reasonDestinationLost({ to }: Move, situation: LiveSituation): string | null {

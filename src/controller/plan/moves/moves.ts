@@ -6,7 +6,12 @@ import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { cleanupWorkSteps, startWorkSteps, workErrorOf, workResultOf } from '../data-work.ts';
 import type { LiveSituation } from '../situation.ts';
-import { isFinishingWithoutSource, reasonDestinationLost, reasonSourceLost } from './failed-source.ts';
+import {
+  applyDeletedDownload,
+  isFinishingWithoutSource,
+  reasonDestinationLost,
+  reasonSourceLost,
+} from './failed-source.ts';
 import { checkImages } from './image-check.ts';
 import { cancelMove, planMove } from './move.ts';
 import { isDeploying, observeMove, withObservedDowntime } from './observe-move.ts';
@@ -56,7 +61,7 @@ export function planMoves(situation: LiveSituation, order?: MoveOrder): MovesPla
     const observed = withSourceWriter(withReceived(withObservation(move, situation), situation), situation);
     // Without its source, a cancellation would start nothing, and the record of the final snapshot would be dropped.
     const mayContinue = desired.spec.spec.backups || isFinishingWithoutSource(observed, situation);
-    const checked = applyDestinationWriter(observed, situation);
+    const checked = applyDeletedDownload(applyDestinationWriter(observed, situation), situation);
     const updatedMove = mayContinue
       ? applyLimits(applyOrder(applyCancellation(checked, situation), order, now), situation)
       : cancelMove(checked, now, 'spec.backups was removed from the cluster spec');

@@ -3,6 +3,7 @@ import { createBackupListings } from '../../../../src/controller/backup-listings
 import { SKEP } from '../../../../src/model/commands.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { isAwaitingRestore } from '../../../../src/model/policy/pinned-node.ts';
+import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
 import { BACKUPS, HOME, labelled, postgres } from '../data/data-cluster.ts';
 import { anOperatedShop } from './operated-shop.ts';
 
@@ -87,4 +88,23 @@ it('a database that is created again does not start on the complete download of 
   await acts.removeService(cluster, 'shop_db');
   await shop.wait(5 * MINUTE);
   expect(shop.running()).toEqual(['shop_api']);
+});
+
+it('a move without its source downloads the final copy again if that volume is deleted before the switch', async () => {
+  const shop = await anOperatedShop({ db: postgres('rows', labelled(HOME)) });
+  const { acts, cluster, clock } = shop.sim;
+  const writesOn = (node: MachineId) => {
+    const machine = shop.world().machines.find(({ id }) => id === node) ?? expect.fail(`${node} does not exist`);
+    return writesIn(shop.world(), machine, sourceOn(machine, 'shop_rows'));
+  };
+  shop.commit('second');
+  await shop.untilPhase('start');
+  const [from, to] = [shop.backups()?.move?.from as MachineId, shop.backups()?.move?.to as MachineId];
+  const written = writesOn(from);
+  expect(written).not.toEqual({});
+  await acts.removeMachine(cluster, from);
+  await acts.removeVolume(cluster, to, 'shop_rows');
+  await clock.step(MINUTE);
+  await shop.untilReady();
+  expect(writesOn(to)).toMatchObject(written);
 });
