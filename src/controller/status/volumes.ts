@@ -3,6 +3,7 @@ import { backsUp, describeDatabase, userOf } from '../../model/data/data-users.t
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { servicesInMove } from '../../model/data/move.ts';
 import { moveSourceOf } from '../../model/data/move-source.ts';
+import { withRecordedDisplacements } from '../../model/data/recorded-displacements.ts';
 import { nodesRunning } from '../../model/data/volume-locations.ts';
 import { isCurrent, type VolumeCopy } from '../../model/data/volumes.ts';
 import { isoTime } from '../../model/iso-time.ts';
@@ -16,7 +17,8 @@ import type { StatusInput } from './status-input.ts';
 
 /** The copies of volumes in the record. While the swarm is unreachable, the previous list stays. */
 export function volumesStatusOf({ observed, record, before }: StatusInput): Pick<ClusterStatus, 'volumes'> {
-  const swarm = observed.swarm.ok ? observed.swarm.value : null;
+  const swarm =
+    observed.swarm.ok && observed.swarm.value ? withRecordedDisplacements(observed.swarm.value, record) : null;
   if (!swarm || !record) return record && before?.status.volumes ? { volumes: before.status.volumes } : {};
   const volumes = recordedCopies(record, swarm.services)
     .map((copy) => statusOf(copy, record, swarm))

@@ -96,7 +96,10 @@ type MoveRecord = Pick<BackupsRecord, 'move' | 'services'>;
 const isSuperseded = (move: Move, services: MoveRecord['services']): boolean =>
   servicesInMove(move).some((name) => {
     const entry = services[name];
-    return entry && Math.max(lastGoodOf(entry)?.at ?? 0, entry.swappedAt ?? 0) > (move.stoppedAt ?? move.roundAt);
+    if (!entry) return false;
+    // The backup of a service that has started without its data lacks the writes of the move.
+    const good = entry.notRestored || entry.displacedFrom ? undefined : lastGoodOf(entry);
+    return Math.max(good?.at ?? 0, entry.swappedAt ?? 0) > (move.stoppedAt ?? move.roundAt);
   });
 
 /** The final snapshot of the last move, however that ended, until its services have been backed up or restored. */

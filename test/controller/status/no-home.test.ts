@@ -56,7 +56,7 @@ describe('the notices about a service that runs on w1, while w2 has a volume of 
   });
 
   it('say that the node with the earlier volume is gone', () => {
-    expect(notices(['lost'])[0]?.cure).toMatch(/^lost is no longer in the swarm: restore a backup of db/);
+    expect(notices(['lost'])[0]?.cure).toMatch(/^lost is no longer in the swarm: to keep .*restore a backup of db/);
   });
 
   it('choose no node if the service moved before skep saw it', () => {

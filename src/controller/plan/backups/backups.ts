@@ -153,7 +153,8 @@ function decide(backups: BackupsRecord, situation: LiveSituation, order?: MoveOr
   if (startSteps.length > 0) return { steps: startSteps, nextRecord: backups, requeueAfterMs: POLL_MS.requested };
   const routine = nextUpgradeCheck(backups.services, situation) ?? nextRoutine(backups.services, declared, situation);
   if (routine && !wouldDelayAgain(routine, backups, order)) return applyTransition(backups, routine, situation);
-  const ordered = startRolloutMove(order, situation);
+  const mustWait = order?.kind === 'start' && awaitsBackupAfterMove(backups, situation.now);
+  const ordered = mustWait ? null : startRolloutMove(order, situation);
   return ordered
     ? { steps: [], nextRecord: { ...backups, ...ordered }, requeueAfterMs: POLL_MS.next }
     : { steps: [], nextRecord: backups, requeueAfterMs: idleMs(backups, situation) };
@@ -278,3 +279,18 @@ const withResult = (
   now: number,
 ): readonly RequestResult[] =>
   [...results, { ...request, service, endedAt: now, hasSucceeded, message }].slice(-RESULTS.max);
+
+/** The backup that follows a move is due well within this time. */
+const BACKUP_AFTER_MOVE_MS = 120_000;
+
+/**
+ * Whether a service that has just moved has yet to be backed up. No verification waits for that if its source is lost, and
+ * the record of the next move would cancel the backup.
+ */
+const awaitsBackupAfterMove = ({ move, services }: BackupsRecord, now: number): boolean =>
+  move !== undefined &&
+  move.why === undefined &&
+  now - move.since < BACKUP_AFTER_MOVE_MS &&
+  servicesInMove(move).some(
+    (name) => services[name]?.movedTo !== undefined && (services[name].triedAt ?? 0) < move.since,
+  );

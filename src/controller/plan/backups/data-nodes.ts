@@ -72,6 +72,9 @@ export function backupLeftBehind(
   { node }: DataNode,
   situation: LiveSituation,
 ): RecordedSnapshot | null {
+  // A move has taken the data to another node, so the node of the backup no longer has it either.
+  if (good && movedTo !== undefined && movedTo !== node && swappedAt === undefined && service.replicas === 1)
+    return good;
   if (good?.node === undefined || reachableNode(good.node, situation) !== null) return null;
   const isDeliberate = swappedAt !== undefined || movedTo === node || pinnedNodeFromLabels(service.labels) === node;
   return isDeliberate || service.replicas !== 1 || localSourcesOf(service).length === 0 ? null : good;

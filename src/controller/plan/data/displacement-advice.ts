@@ -1,7 +1,6 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import { isBind } from '../../../model/data/volumes.ts';
 import { type Advice, commandStep, losingData } from '../../../model/diagnosis.ts';
-import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 
 /** How a service that runs away from its earlier volumes returns to them, or continues without them. */
@@ -14,7 +13,8 @@ export function displacementAdvice(
   const [node = ''] = dataNodes;
   if (!members.some(({ hostname }) => hostname === node))
     return [
-      `${node} is no longer in the swarm: restore a backup of ${name}, or label the service ${LABEL.data}=discard`,
+      `${node} is no longer in the swarm: to keep the present data, constrain ${name} with node.hostname==${to[0]}`,
+      losingData(`or restore a backup of ${name}`),
     ];
   // Engines do not report whether an unused host directory exists.
   const accept = volumes.some(isBind)

@@ -37,6 +37,8 @@ export interface MoveObservation {
   readonly hasJobRun?: boolean;
   /** The node on which the service runs, if that is not the source, and it could not return there now. */
   readonly runsAwayOn?: string | undefined;
+  /** The destination is down or gone, and the service runs on another node. */
+  readonly hasLeftLostDestination?: boolean;
   /** A deployment that was planned for the source is still running, and may yet start a service there. */
   readonly isDeploying?: boolean;
   /** The service was removed, and the record has the destination's copy as the only current one. */
@@ -130,6 +132,10 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
       ? planOf(withUncertainSource(move), { home: move.to })
       : planOf(enterPhase(move, 'over', now, cancellationOf(move, why)));
   }
+  if (service.home === null && move.phase === 'aside' && observation.hasLeftLostDestination)
+    return planOf(
+      enterPhase(move, 'over', now, { trouble: `${move.to} has failed, and the service runs on another node` }),
+    );
   // An unpinned service could start on another node during the copy, or return to its old data.
   if (service.home === null) return planOf(move, { home: move.phase === 'aside' ? move.to : move.from });
   if (!isSwitchedOver && service.home !== move.from) {

@@ -56,6 +56,11 @@ export function observeMove(move: Move, situation: LiveSituation, result: MoveOb
     isWithoutSource: isFinishingWithoutSource(move, situation),
     isSourceUnknown: isSourceUnknown(move, situation),
     runsAwayOn: isSourceUnusable(move, situation) ? otherNodeRunning(move, swarm) : undefined,
+    hasLeftLostDestination:
+      swarm.members.every(({ hostname, state }) => hostname !== move.to || state === 'down') &&
+      swarm.services.some(
+        (view) => view.name === move.service && nodesRunning(view, swarm).some((node) => node !== move.to),
+      ),
     isDeploying: isDeploying(move, situation),
     isDelivered: observed.service === null && isDelivered(move, situation),
     obstacle:

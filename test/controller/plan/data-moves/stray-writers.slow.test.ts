@@ -7,7 +7,7 @@ import { writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
 import { installLeader } from '../../../../src/providers/simulated/raft.ts';
 import { startServiceUpdate } from '../../../../src/providers/simulated/updates.ts';
 import type { WorldService } from '../../../../src/providers/simulated/workload.ts';
-import { app, HOME, labelled, postgres } from '../data/data-cluster.ts';
+import { app, BACKUPS, HOME, labelled, postgres } from '../data/data-cluster.ts';
 import { anOperatedShop } from './operated-shop.ts';
 import { FILES } from './shop.ts';
 
@@ -423,4 +423,35 @@ it('the destination keeps the writes of a database that has run there during a p
   await shop.wait(6 * MINUTE);
   expect(shop.lastWriteOn(to)).toBeGreaterThanOrEqual(written);
   expect(JSON.stringify(shop.world().machines.find(({ id }) => id === to)?.things)).not.toContain('_moved_');
+});
+
+it('a database that an operator has started on the source is not pinned to a destroyed destination', async () => {
+  const shop = await aShopWith({ db: postgres('rows') });
+  const { acts, cluster, clock } = shop.sim;
+  shop.commit('second');
+  await shop.untilPhase('aside');
+  await acts.removeMachine(cluster, shop.backups()?.move?.to as MachineId);
+  await clock.step(2 * MINUTE);
+  await shop.update('shop_db', unpinned, true);
+  await clock.step(30 * MINUTE);
+  await shop.wait(20 * MINUTE);
+  expect([shop.running(), shop.machines()]).toEqual([
+    ['shop_db'],
+    expect.arrayContaining([shop.backups()?.move?.from]),
+  ]);
+});
+
+it('the backup of a database that has started without its data does not end the advice to save the final snapshot', async () => {
+  const shop = await aShopWith({ db: postgres('rows', labelled(HOME)) });
+  const { acts, cluster, clock } = shop.sim;
+  shop.commit('second', {}, BACKUPS);
+  await shop.untilPhase('last-bring');
+  await acts.removeMachine(cluster, shop.backups()?.move?.from as MachineId);
+  await clock.step(MINUTE);
+  await shop.update('shop_db', unpinned, true);
+  await clock.step(2 * MINUTE);
+  await shop.wait(3 * MINUTE);
+  await clock.step(300 * MINUTE);
+  await shop.wait(3 * MINUTE);
+  expect(shop.status().move?.keptSnapshot).toBeDefined();
 });
