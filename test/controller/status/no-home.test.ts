@@ -32,7 +32,14 @@ describe('the notices about a service that runs on w1, while w2 has a volume of 
     const swarm = { ok: true, value: { ...world.swarm, services, tasks: [aTask('db', `n-${W1}`)] } } as const;
     const record = { ...world.record, volumes: { db: { volumes: ['db-data'], nodes } } };
     const all = noticesOf(seen(world, { swarm }), null, record).filter(({ kind }) => kind !== 'OlderAgent');
-    expect(JSON.stringify(all), 'w1 may have an empty copy').not.toMatch(/hostname==demo-web-0001|skep.data: home/);
+    // Only once the earlier node is gone may a step keep the service on w1, and it must be marked as losing data.
+    const isLoss = (step: { losesData?: boolean | undefined }) =>
+      step.losesData && /^lost is no longer/.test(all[0]?.cure ?? '');
+    const advice = all.map(({ cure, nextSteps, ...rest }) => [
+      rest,
+      nextSteps?.filter((step) => !isLoss(step)) ?? cure,
+    ]);
+    expect(JSON.stringify(advice), 'w1 may have an empty copy').not.toMatch(/hostname==demo-web-0001|skep.data: home/);
     return all;
   }
 
@@ -56,7 +63,7 @@ describe('the notices about a service that runs on w1, while w2 has a volume of 
   });
 
   it('say that the node with the earlier volume is gone', () => {
-    expect(notices(['lost'])[0]?.cure).toMatch(/^lost is no longer in the swarm: to keep .*restore a backup of db/);
+    expect(notices(['lost'])[0]?.cure).toMatch(/^lost is no longer in the swarm: restore a backup of db/);
   });
 
   it('choose no node if the service moved before skep saw it', () => {

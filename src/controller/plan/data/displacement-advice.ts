@@ -13,8 +13,8 @@ export function displacementAdvice(
   const [node = ''] = dataNodes;
   if (!members.some(({ hostname }) => hostname === node))
     return [
-      `${node} is no longer in the swarm: to keep the present data, constrain ${name} with node.hostname==${to[0]}`,
-      losingData(`or restore a backup of ${name}`),
+      losingData(`${node} is no longer in the swarm: restore a backup of ${name}, which replaces its present data`),
+      losingData(`or, to continue without the earlier data, constrain ${name} with node.hostname==${to[0]}`),
     ];
   // Engines do not report whether an unused host directory exists.
   const accept = volumes.some(isBind)

@@ -25,7 +25,10 @@ it('the advice to continue on the emptied volume ends the notice, and keeps the 
   const shop = await afterEmptyStart();
   const notice = () => shop.status().notices?.find(({ kind }) => kind === 'VolumeLeft');
   const constraint = `node.hostname==${shop.from}`;
-  expect(notice()?.nextSteps).toMatchObject([{ text: expect.stringContaining(constraint) }, { losesData: true }]);
+  expect(notice()?.nextSteps).toMatchObject([
+    { losesData: true },
+    { text: expect.stringContaining(constraint), losesData: true },
+  ]);
   shop.commit('second', {}, BACKUPS, {
     db: postgres('rows', labelled({}, { placement: { constraints: [constraint] } })),
   });
