@@ -97,8 +97,8 @@ const isSuperseded = (move: Move, services: MoveRecord['services']): boolean =>
   servicesInMove(move).some((name) => {
     const entry = services[name];
     if (!entry) return false;
-    // The backup of a service that has started without its data lacks the writes of the move.
-    const good = entry.notRestored || entry.displacedFrom ? undefined : lastGoodOf(entry);
+    // Once a service has started without its data, only its backups from before that count.
+    const good = entry.notRestored ?? (entry.displacedFrom ? entry.displacedGood : lastGoodOf(entry));
     return Math.max(good?.at ?? 0, entry.swappedAt ?? 0) > (move.stoppedAt ?? move.roundAt);
   });
 

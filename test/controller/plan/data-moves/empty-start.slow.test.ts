@@ -57,3 +57,16 @@ it('a move that has finished without its source is backed up before the next one
   await shop.until(() => shop.backups()?.move?.service !== service);
   expect(shop.backups()?.services[service]?.good?.node).toBe(to);
 });
+
+it('an empty start long after a move does not make its final snapshot the latest copy', async () => {
+  const shop = await anOperatedShop({ db: postgres('rows') });
+  shop.commit('second', {}, BACKUPS);
+  await shop.untilPhase('over');
+  await shop.untilReady();
+  shop.commit('second', {}, BACKUPS, { db: postgres('renamed') });
+  await shop.wait(2 * MINUTE);
+  await shop.type(SKEP.confirm('demo', shop.status().stacks?.[0]?.change));
+  await shop.wait(4 * MINUTE);
+  expect(shop.status().backups?.[0]).toHaveProperty('notRestored');
+  expect(shop.status().move?.keptSnapshot).toBeUndefined();
+});
