@@ -94,6 +94,9 @@ export function planMove(previous: Move, observation: MoveObservation): MovePlan
   // They may be running elsewhere too, and a pin to the failed source would stop them.
   if (next.phase === 'over' && next.why !== undefined && observation.runsAwayOn !== undefined)
     return { ...plan, others: {} };
+  // They would follow a service that has left the destination to the source, whose volumes are being emptied.
+  if (previous.phase === 'aside' && observation.service && observation.service.home !== previous.to)
+    return { ...plan, others: {} };
   // The others can be placed only after the service itself.
   const others =
     placement === null && next.phase !== 'return'
@@ -116,8 +119,13 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
   if (service === null) return planOf(afterRemoval(move, observation));
   // An operator may have pinned the service to the destination by hand, without its data.
   const isSwitchedOver = service.home === move.to && move.isWhole === true;
-  // The phase `aside` can be repeated days later, when the service may have been scaled down on purpose.
-  if (isSwitchedOver && move.phase !== 'aside') {
+  // This phase runs to its end wherever the service is, because its files allow the return. It can be repeated days later,
+  // when the service may have been scaled down on purpose.
+  if (move.phase === 'aside')
+    return service.home === null && !observation.hasLeftLostDestination
+      ? planOf(move, { home: move.to })
+      : planPhase(move, observation, service);
+  if (isSwitchedOver) {
     if (service.replicas < move.replicas) return planOf(move, { replicas: move.replicas });
     // A cancellation came too late.
     const { why: _, ...switchedMove } = move;
@@ -125,20 +133,16 @@ function planService(previous: Move, observation: MoveObservation): ServiceMoveP
   }
   // An operator has started the service. A pin to the failed source would stop it, on what may be its latest data.
   const { runsAwayOn } = observation;
-  if (service.home === null && runsAwayOn !== undefined && move.phase !== 'aside') {
+  if (service.home === null && runsAwayOn !== undefined) {
     if (observation.isSourceUnknown) return planOf(move);
     const why = `${move.from} has failed, and the service was started on ${runsAwayOn}, where skep has not confirmed its data`;
     return move.isWhole && runsAwayOn === move.to
       ? planOf(withUncertainSource(move), { home: move.to })
       : planOf(enterPhase(move, 'over', now, cancellationOf(move, why)));
   }
-  if (service.home === null && move.phase === 'aside' && observation.hasLeftLostDestination)
-    return planOf(
-      enterPhase(move, 'over', now, { trouble: `${move.to} has failed, and the service runs on another node` }),
-    );
   // An unpinned service could start on another node during the copy, or return to its old data.
-  if (service.home === null) return planOf(move, { home: move.phase === 'aside' ? move.to : move.from });
-  if (!isSwitchedOver && service.home !== move.from) {
+  if (service.home === null) return planOf(move, { home: move.from });
+  if (service.home !== move.from) {
     const reason = `the service was pinned to ${service.home} during the move`;
     return service.replicas < move.replicas
       ? planOf(move, { replicas: move.replicas })

@@ -3,7 +3,7 @@ import { fail, ok } from '../../../../src/base/result.ts';
 import { ON_SERVER, SKEP } from '../../../../src/model/commands.ts';
 import type { Move } from '../../../../src/model/data/move.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
-import { writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
+import { sourceOn, writesIn } from '../../../../src/providers/simulated/disk-contents.ts';
 import { installLeader } from '../../../../src/providers/simulated/raft.ts';
 import { startServiceUpdate } from '../../../../src/providers/simulated/updates.ts';
 import type { WorldService } from '../../../../src/providers/simulated/workload.ts';
@@ -34,8 +34,8 @@ const unpinned = ({ labels: { 'skep.home': _, 'skep.deployed': __, ...labels }, 
 });
 const started = ({ forceUpdate }: WorldService) => ({ replicas: 1, forceUpdate: forceUpdate + 1 });
 
-async function aShopWith(services: object) {
-  const shop = await anOperatedShop(services);
+async function aShopWith(services: object, workers = 1) {
+  const shop = await anOperatedShop(services, workers);
   return {
     ...shop,
     /** When the last write that was made on this node, and that some disk still has, was acknowledged. */
@@ -454,4 +454,55 @@ it('the backup of a database that has started without its data does not end the 
   await clock.step(300 * MINUTE);
   await shop.wait(3 * MINUTE);
   expect(shop.status().move?.keptSnapshot).toBeDefined();
+});
+
+/** The destination is destroyed in the phase `aside`, and an operator starts the database on a third node. */
+async function afterStartOnThirdNode(hasAsideFailed: boolean, isPinned: boolean) {
+  const shop = await aShopWith({ db: postgres('rows') }, 2);
+  const { acts, cluster, clock } = shop.sim;
+  shop.commit('second', {}, BACKUPS);
+  await shop.untilPhase(hasAsideFailed ? 'start' : 'aside');
+  const [from, to] = [shop.backups()?.move?.from as MachineId, shop.backups()?.move?.to as MachineId];
+  const writesOnSource = () => {
+    const machine = shop.world().machines.find(({ id }) => id === from) ?? expect.fail('the source was deleted');
+    return Object.keys(writesIn(shop.world(), machine, sourceOn(machine, 'shop_rows')));
+  };
+  const [original = expect.fail('the source has no writes')] = writesOnSource();
+  if (hasAsideFailed) {
+    await acts.refuseDataWork(cluster, from);
+    await shop.untilPhase('over');
+    await acts.refuseDataWork(cluster, from, false);
+  }
+  const third = shop.machines().find((id) => id.includes('web') && id !== from && id !== to);
+  await acts.removeMachine(cluster, to);
+  await clock.step(2 * MINUTE);
+  const constraints = isPinned ? [`node.hostname==${third}`] : [`node.hostname!=${from}`, 'node.role==worker'];
+  await shop.update('shop_db', (service) => ({ ...unpinned(service), constraints }), true);
+  await clock.step(3 * MINUTE);
+  await shop.wait(4 * MINUTE);
+  function expectOnOriginalData() {
+    const { constraints } = shop.world().swarms[0]?.services.find(({ name }) => name === 'shop_db') ?? {};
+    expect([shop.running(), constraints]).toEqual([['shop_db'], expect.arrayContaining([`node.hostname==${from}`])]);
+    expect(writesOnSource()).toContain(original);
+  }
+  return { ...shop, from, expectOnOriginalData };
+}
+
+it.each([false, true])(
+  'the return stays possible after an empty start in the phase aside, with a pin: %s',
+  async (isPinned) => {
+    const shop = await afterStartOnThirdNode(false, isPinned);
+    await shop.type(SKEP.returnToSource('demo', 'shop_db', shop.from));
+    shop.expectOnOriginalData();
+  },
+);
+
+it('after a failed aside and an empty start, a confirmed constraint leads back to the files on the source', async () => {
+  const shop = await afterStartOnThirdNode(true, false);
+  const placement = { constraints: [`node.hostname==${shop.from}`] };
+  shop.commit('second', {}, BACKUPS, { db: postgres('rows', labelled({}, { placement })) });
+  await shop.wait(MINUTE);
+  await shop.type(SKEP.confirm('demo', shop.status().stacks?.[0]?.change));
+  await shop.wait(2 * MINUTE);
+  shop.expectOnOriginalData();
 });
