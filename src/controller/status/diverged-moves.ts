@@ -2,6 +2,7 @@ import { SKEP } from '../../model/commands.ts';
 import { userOf } from '../../model/data/data-users.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { moveSourceOf } from '../../model/data/move-source.ts';
+import { withRecordedDisplacements } from '../../model/data/recorded-displacements.ts';
 import { commandStep, remediedBy } from '../../model/diagnosis.ts';
 import { describeDivergence, returnPrerequisite, returnStep } from '../../model/problems/recovery-steps.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
@@ -14,7 +15,8 @@ import type { StatusInput } from './status-input.ts';
  * hold instead.
  */
 export function divergedMoveNotices({ observed, record, plan }: StatusInput): Notice[] {
-  const swarm = observed.swarm.ok ? observed.swarm.value : null;
+  const swarm =
+    observed.swarm.ok && observed.swarm.value ? withRecordedDisplacements(observed.swarm.value, record) : null;
   if (!swarm || !record) return [];
   const { cluster } = record;
   const advised = (plan?.holds ?? []).flatMap(({ nextSteps = [] }) => nextSteps.map(({ command }) => command));

@@ -191,6 +191,8 @@ function withReplicas(move: Move, { service, others }: MoveObservation): Move {
 /** The move with its downtime, once that has ended. Otherwise the same object. */
 export function withDowntime(move: Move, observation: ServicesObservation): Move {
   if (move.awayMs !== undefined || !isRunningAgain(move, observation)) return move;
+  // A task that an operator has started elsewhere does not run on the moved data.
+  if (move.why === undefined && observation.service && observation.service.home !== move.to) return move;
   const { now, startedAt = now } = observation;
   const { stoppedAt = now } = move;
   // The services may have started during a pause, or while no controller ran.

@@ -506,3 +506,27 @@ it('after a failed aside and an empty start, a confirmed constraint leads back t
   await shop.wait(2 * MINUTE);
   shop.expectOnOriginalData();
 });
+
+it('skep move fails, and the return is offered, if the service runs only because it was started on a third node', async () => {
+  const shop = await aShopWith({ db: postgres('rows') }, 3);
+  const { acts, cluster, clock, hooks } = shop.sim;
+  const from = shop.status().backups?.[0]?.node ?? '';
+  const [to = '', third] = shop.machines().filter((id) => id.includes('web') && id !== from);
+  const readInbox = hooks.beforePass;
+  let lostAt: number | undefined;
+  hooks.beforePass = async () => {
+    await readInbox?.();
+    if (!shop.world().swarms[0]?.services[0]?.constraints.join().includes(to)) return;
+    if (lostAt === undefined) await acts.removeMachine(cluster, to as MachineId);
+    lostAt ??= clock.now();
+    if (clock.now() > lostAt + MINUTE)
+      await shop.update(
+        'shop_db',
+        (service) => ({ ...unpinned(service), constraints: [`node.hostname==${third}`] }),
+        true,
+      );
+  };
+  expect(await shop.run(SKEP.move('demo', 'shop_db', to))).toBe(1);
+  await shop.wait(MINUTE);
+  expect(JSON.stringify(shop.status().notices)).toContain(SKEP.returnToSource('demo', 'shop_db', from));
+});
