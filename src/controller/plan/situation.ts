@@ -16,6 +16,7 @@ import type { ClusterRecord, ManagingController } from '../../model/record.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import type { Step } from '../../model/step.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
+import { withRecordedVolumes } from './drains/recorded-volumes.ts';
 import { withoutRestoredData } from './drains/restored-data.ts';
 import { withMoveSources, withoutEmptiedVolumes } from './moves/emptied.ts';
 import { holdLabelOf, membersWithoutMachine, type Node, nodesOf } from './nodes.ts';
@@ -117,7 +118,12 @@ export function situationOf(
   );
   const copies = recordedCopies(record, listedSwarm?.services);
   const afterMoves = withoutEmptiedVolumes(
-    withMoveSources(observedInfrastructure, listedSwarm, copies, record.backups?.move),
+    withMoveSources(
+      withRecordedVolumes(observedInfrastructure, listedSwarm, copies),
+      listedSwarm,
+      copies,
+      record.backups?.move,
+    ),
     listedSwarm,
     copies,
     record.backups?.move,

@@ -252,7 +252,7 @@ const withUser = (copy: VolumeCopy, { name }: ServiceView): VolumeCopy => ({
  * that is missing, stale, or cut off after 200 items, proves nothing.
  */
 export function isGoneFrom(node: Node, { source, disk, mark }: VolumeCopy): boolean {
-  const localData = node.machine.hasStaleListing ? null : node.machine.localData;
+  const localData = node.machine.hasStaleListing || !node.machine.engine ? null : node.machine.localData;
   if (disk && hasDisk(node, { ...disk, volumes: isBind(source) ? [] : [source] }) === false) return true;
   // Engines do not report an unused host directory.
   if (!localData || isBind(source) || localData.some(({ name }) => name.startsWith('('))) return false;

@@ -21,6 +21,23 @@ describe('a rollout that moves data on AWS', () => {
     expect(shop.ec2.undeletable).toContain(to);
   });
 
+  it.each([
+    ['cannot list its volumes', { localData: null }],
+    ['is silent', { engine: null, localData: [] }],
+  ])('keeps a destination whose agent %s after its service is removed', async (_, report) => {
+    const shop = await anAwsShop(onWorker(), 1);
+    const { to } = await shop.rollOutUntil('copy');
+    shop.ec2.reports.set(to, report);
+    await shop.until(() => shop.move()?.phase === 'over');
+    await shop.wait(120_000);
+    shop.commit(2, {}, { api: { image: 'api:1' } });
+    await shop.wait(120_000);
+    await shop.sim.acts.removeService(shop.sim.cluster, 'shop_db');
+    await shop.wait(8 * 60_000);
+    expect(shop.machines()).toContain(to);
+    expect(shop.ec2.undeletable).toContain(to);
+  });
+
   it('holds a drained source whose agent is silent, and removes it once the instance is stopped', async () => {
     const shop = await anAwsShop(onWorker(), 1);
     const { from } = await shop.rollOutUntil('over');
