@@ -5,7 +5,8 @@ import { nodesOf } from '../nodes.ts';
 
 /**
  * Returns the infrastructure with the recorded volumes added to each listing that is outdated. A node may have got its data
- * since that listing, for example from a move, and would otherwise count as empty once its service has left.
+ * since that listing, for example from a move, and would otherwise count as empty once its service has left. An emptied volume
+ * holds the source of a move until that is verified.
  */
 export function withRecordedVolumes(
   infrastructure: InfrastructureView,
@@ -15,7 +16,7 @@ export function withRecordedVolumes(
   if (infrastructure.machines.every(({ engine, hasStaleListing }) => engine && !hasStaleListing)) return infrastructure;
   const needed = copies.filter(
     ({ source, mark, isScratch, isGivenUp }) =>
-      (mark === undefined || mark === 'superseded') && !isBind(source) && !isScratch && !isGivenUp,
+      mark !== 'lost' && mark !== 'abandoned' && !isBind(source) && !isScratch && !isGivenUp,
   );
   const hostnames = new Map(
     nodesOf(infrastructure, swarm).map(({ machine, member }) => [machine.id, member?.hostname]),

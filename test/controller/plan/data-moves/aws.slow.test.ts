@@ -38,6 +38,24 @@ describe('a rollout that moves data on AWS', () => {
     expect(shop.ec2.undeletable).toContain(to);
   });
 
+  it('keeps a source until its move is verified, although its last listing predates its volume', async () => {
+    const onManager = { placement: { constraints: ['node.role==manager'] } };
+    const files = { files: app('uploads', labelled(FILES, onManager)) };
+    const shop = await anAwsShop(files, 1);
+    const worker = shop.machines().find((id) => id !== shop.status().backups?.[0]?.node) ?? '';
+    shop.ec2.reports.set(worker, { localData: null });
+    await shop.wait(60_000);
+    shop.commit(1, {}, { ...files, ...onWorker() });
+    await shop.until(
+      () => shop.isReady() && shop.status().backups?.filter(({ state }) => state === 'Good').length === 2,
+    );
+    shop.commit(2, {}, { ...files, ...onWorker() });
+    await shop.until(() => shop.move()?.service === 'shop_db' && shop.move()?.phase === 'over');
+    await shop.wait(120_000);
+    expect(shop.machines()).toContain(worker);
+    await shop.until(() => !shop.machines().includes(worker));
+  });
+
   it('holds a drained source whose agent is silent, and removes it once the instance is stopped', async () => {
     const shop = await anAwsShop(onWorker(), 1);
     const { from } = await shop.rollOutUntil('over');
