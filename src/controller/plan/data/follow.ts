@@ -37,7 +37,9 @@ export function followDisks(
 ): readonly VolumeCopy[] {
   const copies = withEmptied(source, recorded, situation);
   const [destination] = holders.flatMap((service) => newDiskOf(service, situation) ?? []);
-  if (destination) return relocated(source, copies, destination, holders);
+  if (destination) return relocated(source, copies, destination, namesOf(holders));
+  const restored = holders.length === 0 ? restoredDiskOf(source, situation) : null;
+  if (restored) return relocated(source, copies, restored, copies.find(isCurrent)?.users ?? []);
   const heldDisks = holders.flatMap((service) => planDisk(service, situation).disk ?? []);
   const isOnHeldDisk = (copy: VolumeCopy) => heldDisks.find(({ node }) => isCurrent(copy) && node === copy.disk?.node);
   if (copies.some(isOnHeldDisk)) return copies.map((copy) => withLoss(copy, isOnHeldDisk(copy)));
@@ -63,7 +65,7 @@ export function followSharers(
   if (!(operation?.kind === 'restore' ? operation : move)?.sources.includes(source)) return copies;
   const sharers = jobs.flatMap((job) => servicesSharingVolumes(job, situation.swarm));
   const [destination] = sharers.flatMap((service) => newDiskOf(service, situation) ?? []);
-  return destination ? relocated(source, copies, destination, jobs) : copies;
+  return destination ? relocated(source, copies, destination, namesOf(jobs)) : copies;
 }
 
 /**
@@ -78,6 +80,16 @@ function newDiskOf(service: ServiceView, situation: LiveSituation): Disk | null 
   const { operation, move } = situation.record.backups ?? {};
   return !operation && hostname === move?.to ? { node: hostname } : null;
 }
+
+/** The disk on which a restore has just put the source's data. Its services may have been removed meanwhile. */
+function restoredDiskOf(source: string, situation: LiveSituation): Disk | null {
+  const { operation } = situation.record.backups ?? {};
+  const isRestored = operation?.kind === 'restore' && operation.data === 'new' && operation.phase === 'start';
+  const node = isRestored && operation.sources.includes(source) && nodeNamed(operation.node, situation);
+  return node ? diskOf(node) : null;
+}
+
+const namesOf = (services: readonly ServiceView[]): readonly string[] => services.map(({ name }) => name);
 
 /** Marks the copy on the node that the last move has emptied, if that move included this source. */
 function withEmptied(source: string, copies: readonly VolumeCopy[], situation: LiveSituation): readonly VolumeCopy[] {
@@ -98,12 +110,12 @@ function relocated(
   source: string,
   copies: readonly VolumeCopy[],
   disk: Disk,
-  holders: readonly ServiceView[],
+  users: readonly string[],
 ): readonly VolumeCopy[] {
   const { mark: _, isGivenUp: __, isUnwritten: ___, ...facts } = copies.find(isCurrent) ?? {};
   const others = copies.filter((copy) => copy.disk?.node !== disk.node);
   return [
-    { ...facts, source, disk, users: holders.map(({ name }) => name) },
+    { ...facts, source, disk, users: [...users] },
     ...others.map((copy): VolumeCopy => (isCurrent(copy) ? { ...withoutLoss(copy), mark: 'superseded' } : copy)),
   ];
 }

@@ -248,3 +248,22 @@ it('a return that finishes during a pause records that the data is on the source
   await shop.type(shop.back('shop_db'));
   expect(currentWhilePaused).toEqual([shop.from]);
 });
+
+it('a service that is removed during its return is created again on the returned files', async () => {
+  const shop = await afterSwitch({ ...DATABASE, api: { image: 'api:1' } });
+  const { acts, cluster, hooks } = shop.sim;
+  await acts.cutOff(cluster, shop.to as MachineId);
+  await shop.wait(MINUTE);
+  const readInbox = hooks.beforePass;
+  let isRemoved = false;
+  hooks.beforePass = async () => {
+    await readInbox?.();
+    if (isRemoved || shop.backups()?.operation?.phase !== 'swap') return;
+    isRemoved = true;
+    await acts.removeService(cluster, 'shop_db');
+  };
+  await shop.run(shop.back('shop_db'));
+  await shop.wait(2 * MINUTE);
+  expect([isRemoved, pinnedNodeFromConstraints(shop.service('shop_db'))]).toEqual([true, shop.from]);
+  expect(shop.running()).toContain('shop_db');
+});
