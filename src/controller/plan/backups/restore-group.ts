@@ -126,7 +126,11 @@ export function servicesToStop(
       );
     }
     // A release can join the volumes of two moves, and a return has the files of only one.
-    const hasMovedAway = others.some(({ source }) => otherSources.includes(source));
+    // A service that gets its own files back does not wait for a volume that it only reads: only a restore would end that wait.
+    const hasOwnFiles = isReturn && writes.some((source) => replaced.includes(source));
+    const hasMovedAway = others.some(
+      ({ source }) => otherSources.includes(source) && (!hasOwnFiles || writes.includes(source)),
+    );
     // Otherwise the restored service starts. Two services that read each other's volumes would both keep waiting.
     // So does one that gets its own files from a return, because a restore would replace those with older ones.
     const isFilled =

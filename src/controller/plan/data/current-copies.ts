@@ -15,7 +15,7 @@ import { newDataNodeOf } from '../backups/missing-data.ts';
 import { discardsData } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { withFacts } from './copy-facts.ts';
-import { followDisks, followSharers, isGoneFrom } from './follow.ts';
+import { followDisks, followRestore, followSharers, isGoneFrom } from './follow.ts';
 import { withReusedVolumes } from './reused-volumes.ts';
 import { copiesWrittenBy } from './unplaced-writers.ts';
 import { holdsData, isRemote, itemsOf, liveServicesBySource, nodeNamed, oncePerSituation } from './users.ts';
@@ -65,11 +65,12 @@ function copiesOf(source: string, services: readonly ServiceView[], situation: L
   const isShared =
     isRemote(source, services.map(userOf), situation) || (recorded.length > 0 && recorded.every(({ disk }) => !disk));
   const isUnplaced = placed.length === 0 && owners.length > 0;
+  const restored = followRestore(source, recorded, placed, situation);
   const followed = isShared
     ? sharedCopy(source, recorded, holders, situation)
     : isUnplaced
-      ? copiesWrittenBy(owners, source, followSharers(source, recorded, owners, situation), situation)
-      : followDisks(source, recorded, placed, situation);
+      ? copiesWrittenBy(owners, source, restored ?? followSharers(source, recorded, owners, situation), situation)
+      : (restored ?? followDisks(source, recorded, placed, situation));
   const copies = followed.flatMap((copy) => {
     const isInUse = isCurrent(copy) && holders.some(({ name }) => copy.users.includes(name));
     const isNew = !recorded.some(({ disk }) => disk?.node === copy.disk?.node) && !isRelocated(placed, situation);

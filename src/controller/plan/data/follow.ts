@@ -1,5 +1,6 @@
 import type { DataDisk } from '../../../model/data/data-disks.ts';
 import { userOf } from '../../../model/data/data-users.ts';
+import { isReturn } from '../../../model/data/operation.ts';
 import { needsOwnDisk, nodesRunning } from '../../../model/data/volume-locations.ts';
 import { type Disk, isBind, isCurrent, isGuarded, type VolumeCopy } from '../../../model/data/volumes.ts';
 import {
@@ -38,8 +39,6 @@ export function followDisks(
   const copies = withEmptied(source, recorded, situation);
   const [destination] = holders.flatMap((service) => newDiskOf(service, situation) ?? []);
   if (destination) return relocated(source, copies, destination, namesOf(holders));
-  const restored = holders.length === 0 ? restoredDiskOf(source, situation) : null;
-  if (restored) return relocated(source, copies, restored, copies.find(isCurrent)?.users ?? []);
   const heldDisks = holders.flatMap((service) => planDisk(service, situation).disk ?? []);
   const isOnHeldDisk = (copy: VolumeCopy) => heldDisks.find(({ node }) => isCurrent(copy) && node === copy.disk?.node);
   if (copies.some(isOnHeldDisk)) return copies.map((copy) => withLoss(copy, isOnHeldDisk(copy)));
@@ -81,12 +80,23 @@ function newDiskOf(service: ServiceView, situation: LiveSituation): Disk | null 
   return !operation && hostname === move?.to ? { node: hostname } : null;
 }
 
-/** The disk on which a restore has just put the source's data. Its services may have been removed meanwhile. */
-function restoredDiskOf(source: string, situation: LiveSituation): Disk | null {
+/**
+ * The copies after a restore has put the source's data on its node, where the services do not show that: they were removed
+ * meanwhile, or a return leaves them waiting. Otherwise null. The same operation ends the verification of a move.
+ * @param holders the live services that mount the source, without jobs
+ */
+export function followRestore(
+  source: string,
+  recorded: readonly VolumeCopy[],
+  holders: readonly ServiceView[],
+  situation: LiveSituation,
+): readonly VolumeCopy[] | null {
   const { operation } = situation.record.backups ?? {};
-  const isRestored = operation?.kind === 'restore' && operation.data === 'new' && operation.phase === 'start';
-  const node = isRestored && operation.sources.includes(source) && nodeNamed(operation.node, situation);
-  return node ? diskOf(node) : null;
+  if (operation?.kind !== 'restore' || operation.data !== 'new' || operation.phase !== 'start') return null;
+  const node = nodeNamed(operation.node, situation);
+  if (!node || !operation.sources.includes(source) || (holders.length > 0 && !isReturn(operation.swap))) return null;
+  const users = holders.length > 0 ? namesOf(holders) : (recorded.find(isCurrent) ?? recorded[0])?.users;
+  return users ? relocated(source, recorded, diskOf(node), users) : null;
 }
 
 const namesOf = (services: readonly ServiceView[]): readonly string[] => services.map(({ name }) => name);

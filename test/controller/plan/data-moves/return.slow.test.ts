@@ -267,3 +267,52 @@ it('a service that is removed during its return is created again on the returned
   expect([isRemoved, pinnedNodeFromConstraints(shop.service('shop_db'))]).toEqual([true, shop.from]);
   expect(shop.running()).toContain('shop_db');
 });
+
+/** `web` has moved and is verified, and then `db`. A release mounts the volume of `web` in `db`, and the destination is destroyed. */
+async function afterJoinedMoves(isReadOnly: boolean) {
+  const uploader = app('uploads', labelled(FILES));
+  const shop = await aWorker({ db, web: uploader });
+  shop.commit('second');
+  await shop.until(() => shop.backups()?.move?.service === 'shop_db' && shop.backups()?.move?.phase === 'over');
+  const { from = '', to = '' } = shop.backups()?.move ?? {};
+  const volumes = [...db.volumes, mount('uploads', '/uploads', { read_only: isReadOnly })];
+  shop.commit('second', {}, {}, { db: { ...db, volumes }, web: uploader });
+  await shop.until(() => shop.service('shop_db').localData.includes('shop_uploads'));
+  await shop.wait(20_000);
+  await shop.sim.acts.removeMachine(shop.sim.cluster, to as MachineId);
+  await shop.wait(MINUTE);
+  await shop.run(SKEP.returnToSource('demo', 'shop_db', from));
+  await shop.wait(MINUTE);
+  const rows = shop.status().volumes?.find(({ name, node }) => name === 'shop_rows' && node === from);
+  return { ...shop, rows };
+}
+
+it.each([true, false])(
+  'a return records its files as current, also if the service mounts a volume of another move, read-only: %s',
+  async (isReadOnly) => {
+    const shop = await afterJoinedMoves(isReadOnly);
+    expect(shop.rows?.contents).toContain('PostgreSQL');
+    expect(shop.rows?.state).not.toBe('Superseded');
+    expect(shop.running()?.includes('shop_db')).toBe(isReadOnly);
+  },
+);
+
+it('a return records its files as current if only a job is left on the volume', async () => {
+  const job = app('rows', labelled({ 'skep.schedule': '0 0 1 1 *' }));
+  const shop = await afterSwitch({ db, job });
+  const { acts, cluster, hooks } = shop.sim;
+  await shop.destroy();
+  const readInbox = hooks.beforePass;
+  let isRemoved = false;
+  hooks.beforePass = async () => {
+    await readInbox?.();
+    if (isRemoved || shop.backups()?.operation?.phase !== 'swap') return;
+    isRemoved = true;
+    shop.commit('second', {}, {}, { job });
+    await acts.removeService(cluster, 'shop_db');
+  };
+  await shop.run(shop.back('shop_db'));
+  await shop.wait(2 * MINUTE);
+  const rows = shop.status().volumes?.find(({ name, node }) => name === 'shop_rows' && node === shop.from);
+  expect([isRemoved, rows?.state]).toEqual([true, expect.stringMatching(/Bound|Released/)]);
+});
