@@ -18,6 +18,8 @@ const pinTo = (node: string) => ({
   labels: { 'skep.pin': `node.id==n-${node}` },
 });
 
+const SWAP = { sources: ['shop_data'], swap: { kind: 'swap', sources: ['shop_data'], mark: '_1' } };
+
 interface Case {
   readonly data?: Partial<DeclaredData> | null;
   /** False: the files are those that were deployed. */
@@ -222,7 +224,7 @@ describe('the remembered location of a volume', () => {
   it('follows a restore once that has replaced the data, and not before', () => {
     const { at } = plan({ disks: [W1, W2], remembered: [W2] });
     const during = (data: string) => {
-      const operation = { kind: 'restore', service: 'shop_db', node: W1, phase: 'start', stopped: {}, data };
+      const operation = { kind: 'restore', service: 'shop_db', node: W1, phase: 'start', stopped: {}, ...SWAP, data };
       const record = { ...at.record, backups: { services: {}, operation } as never };
       return advanceData({ ...at, record }, {}).map(({ disk, mark }) => [disk?.node, mark]);
     };
@@ -235,7 +237,15 @@ describe('the remembered location of a volume', () => {
 
   it('is left behind on a silent EC2 instance by a restore, until the instance responds', () => {
     const { at } = plan({ disks: [W1, W2], remembered: [W2] });
-    const operation = { kind: 'restore', service: 'shop_db', node: W1, phase: 'start', stopped: {}, data: 'new' };
+    const operation = {
+      kind: 'restore',
+      service: 'shop_db',
+      node: W1,
+      phase: 'start',
+      stopped: {},
+      ...SWAP,
+      data: 'new',
+    };
     const restoring = { ...at, record: { ...at.record, backups: { services: {}, operation } as never } };
     const stopped = { engine: null, instance: { state: 'stopped' } } as const;
     const nodes = at.nodes.map((node) =>
